@@ -32,6 +32,7 @@ const releases = (
     ['64ead81', 0],
     ['db159df', 1],
     ['9f9b8b6', 2],
+    ['d70089f', 3],
   ] as const
 ).map(([commit, level]) => {
   const text = readFileSync(new URL(`./released/${commit}.json`, import.meta.url), 'utf8');

@@ -9,7 +9,7 @@
  * 2: results say how long their executions took to begin, and a cell keeps when each one was under way.
  *    Modules have `condition` and `continueOnError`, and the log may have `decide`.
  *    Runs name the pipeline file that they were made of. Commit 9f9b8b6, the third release.
- * 3: what comes after it. Modules have `graceMs`, retries `memoryFactor`. Outputs may be `optional`.
+ * 3: Modules have `graceMs`, retries `memoryFactor`. Outputs may be `optional`.
  *    Runs have `concurrency`.
  *    Results name the files that a `foreach` goes over, may have a `remark`, and say how much memory was used.
  *    Modules have `after` and `together`, and an input may hold files of several modules.
@@ -19,6 +19,7 @@
  *    Some items of a list may fail where others may not: `excusedItems`. A module may leave a whole matrix.
  *    Lists name the order of their `fields`; finished runs keep `condition` and `continueOnError`.
  *    Cells part, meet and merge (PROTOCOL §7).
- *    Messages of Raft name members by their disks alone.
+ *    Messages of Raft name members by their disks alone. Commit d70089f, the fourth release.
+ * 4: what comes after it. A cell remembers the twins that it has forgotten, and raises fences by a spread of its own.
  */
-export const LEVEL = 3;
+export const LEVEL = 4;
