@@ -20,6 +20,8 @@ import {
   type DiskReader,
   type SegmentFile,
   type SnapshotFile,
+  IDENTITY_FILE,
+  TEMPORARY_SUFFIX,
 } from './names.ts';
 import { LogReplay } from './replay.ts';
 import { scanSegment, type Expected, type SegmentScan } from './scan.ts';
@@ -99,7 +101,9 @@ export function recoverLog(disk: DiskReader): Recovered {
     .slice(0, files.segments.length - run.length)
     .map(({ file }) => file);
   const repairs: Repair[] = [...log.repairs];
-  for (const file of [...files.temporary, ...unneeded, ...skipped])
+  // An identity that was lost is written under that name while the log is repaired.
+  const temporary = files.temporary.filter((file) => file !== IDENTITY_FILE + TEMPORARY_SUFFIX);
+  for (const file of [...temporary, ...unneeded, ...skipped])
     repairs.push({ type: 'remove', file });
   return {
     hard: reset === undefined ? log.replay.hard : raised(log.replay.hard, reset),

@@ -291,7 +291,8 @@ test('leftovers of interrupted writes are removed, other files are left alone', 
   node.run();
   node.restart({ kind: 'process' });
   node.persist({ entries: [command(6)] });
-  assert.deepEqual(node.disk.list(), ['README', segmentFile(1), 'notes.tmp']);
+  // An identity that was lost is being written under that name just now.
+  assert.deepEqual(node.disk.list(), ['README', 'identity.tmp', segmentFile(1), 'notes.tmp']);
 });
 
 test('a disk that was never written may still hold a torn first frame', () => {
