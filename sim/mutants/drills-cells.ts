@@ -9,6 +9,8 @@ import { leftInTheOldCell } from '../scenarios/left-in-the-old-cell.ts';
 import { oneNumberTwice } from '../scenarios/one-number-twice.ts';
 import { partMeetsStrangers } from '../scenarios/part-meets-strangers.ts';
 import { replacedLongAgo } from '../scenarios/replaced-long-ago.ts';
+import { threeApart } from '../scenarios/three-apart.ts';
+import { twinComesLate } from '../scenarios/twin-comes-late.ts';
 import { workGoesAlong } from '../scenarios/work-goes-along.ts';
 import { wrongClocksMeet } from '../scenarios/wrong-clocks-meet.ts';
 import { modulesOf } from '../stage.ts';
@@ -46,6 +48,8 @@ export const cellDrills = {
   workGoesAlong,
   doneApart,
   partMeetsStrangers,
+  twinComesLate,
+  threeApart,
   cancelOnTheWay,
   wrongClocksMeet,
   leftInTheOldCell,

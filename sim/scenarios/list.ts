@@ -14,6 +14,8 @@ import { cellsMeet } from './cells-meet.ts';
 import { minorityWorks } from './minority-works.ts';
 import { twoApart } from './two-apart.ts';
 import { cableForAMoment } from './cable-for-a-moment.ts';
+import { threeApart } from './three-apart.ts';
+import { twinComesLate } from './twin-comes-late.ts';
 import { workGoesAlong } from './work-goes-along.ts';
 import { doneApart } from './done-apart.ts';
 import { partMeetsStrangers } from './part-meets-strangers.ts';
@@ -85,6 +87,8 @@ export const scenarios: readonly Scenario[] = [
   workGoesAlong,
   doneApart,
   partMeetsStrangers,
+  twinComesLate,
+  threeApart,
   cancelOnTheWay,
   wrongClocksMeet,
   leftInTheOldCell,

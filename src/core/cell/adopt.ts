@@ -4,11 +4,12 @@
  */
 import { isSkeinError } from '../../errors.ts';
 import type { CellId, NodeId, RunNumber } from '../lib/ids.ts';
-import { CLAIMS_PER_BATCH_MAX, runOfEntry } from '../lib/ids.ts';
+import { runOfEntry } from '../lib/ids.ts';
 import { mutant } from '../lib/mutants.ts';
 import { PlainReader, damaged, type Plain } from '../lib/plain.ts';
 import { specOf } from './accessors.ts';
 import { awaitCarrier, isUnderWay } from './carried-claims.ts';
+import { raiseFences } from './fences.ts';
 import { cancelRun, maybeEndRun, moduleEvent, retire } from './finish.ts';
 import { takeTimes } from './foreign-times.ts';
 import {
@@ -39,6 +40,7 @@ import {
 import { insertRun, readForeignRun, readPause } from './restore.ts';
 import { absentNodes, setRival } from './rivals.ts';
 import { isFinal, isRunFinal, type CellState, type Pause, type RunRecord } from './state.ts';
+import { isForgottenTwin, isTwinKey, rememberTwins, TWIN_REASON, twinKey } from './twins.ts';
 import type { CellEvent, Command } from './types.ts';
 import { unite } from './unite.ts';
 
@@ -247,7 +249,11 @@ function takeHousehold(
         }),
       );
   for (const request of requests) if (!request.isKept) endForgotten(state, request, events);
-  rememberForeignKeys(state, requests, requestHorizon);
+  const { keys = [], twins = [] } = Object.groupBy(requests, ({ key }) =>
+    isTwinKey(state, key) ? 'twins' : 'keys',
+  );
+  rememberForeignKeys(state, keys, requestHorizon);
+  rememberTwins(state, twins);
   for (const [node, name] of nodeNames)
     if (!state.nodeNames.has(node)) state.nodeNames.set(node, name);
   for (const node of drained) state.drained.add(node);
@@ -261,7 +267,9 @@ function isUnknown({ cellId, kin }: CellState, cell: CellId): boolean {
 /** A run that ended there and was removed: what only one may execute was done there, or is not wanted any more. */
 function endForgotten(state: CellState, request: ForeignRequest, events: CellEvent[]): void {
   const own = state.runs.get(numberOf(state, request) ?? 0);
-  if (own === undefined || isRunFinal(own.phase) || own.requestKey !== request.key) return;
+  if (own === undefined || isRunFinal(own.phase)) return;
+  const key = isTwinKey(state, request.key) ? twinKey(own.requestKey, request) : own.requestKey;
+  if (key !== request.key) return;
   if (own.modules.every((module) => isFinal(module.phase) || !specOf(module).effectful)) return;
   endNow(state, own, 'it ended where the rest of the cluster was, and was removed there', events);
 }
@@ -286,8 +294,10 @@ function takeRun(
   if (!mutant(state.hooks, 'foreign-times-kept')) takeTimes(run, state.now - sender.now);
   const known = knownAs(state, homes, run.requestKey);
   const own = state.runs.get(known ?? 0);
-  if (known === undefined) insert(state, homes.filter(isFree), run, events);
-  else if (own !== undefined) {
+  if (known === undefined) {
+    if (!isForgottenTwin(state, homes, run.requestKey))
+      insert(state, homes.filter(isFree), run, events);
+  } else if (own !== undefined) {
     const all = [...homesOf(state, known), ...homes];
     const each = all.filter((one, at) => all.findIndex((other) => isSameHome(one, other)) === at);
     if (own.phase === 'failed' && run.phase === 'succeeded') {
@@ -375,15 +385,6 @@ function goOn(
     if (!isFinal(module.phase) && module.waitingOn === 0) events.push(moduleEvent(state, module));
   // Its client asked here, too, when nobody answered there.
   if (before !== undefined && before !== run && before.phase !== 'failed')
-    endNow(state, run, `the same request is run ${before.shortId}`, events);
+    endNow(state, run, `${TWIN_REASON} ${before.shortId}`, events);
   else maybeEndRun(state, run, events);
-}
-
-/** What is claimed here from now on has higher fences than all that was claimed there. */
-function raiseFences({ kin, appliedIndex, hooks }: CellState, { modules }: RunRecord): void {
-  if (mutant(hooks, 'fences-not-raised')) return;
-  let highest = 0;
-  for (const { fence, hedge } of modules) highest = Math.max(highest, fence, hedge?.fence ?? 0);
-  const shift = Math.floor(highest / CLAIMS_PER_BATCH_MAX) + 1 - appliedIndex;
-  kin.fenceShift = Math.max(kin.fenceShift, shift);
 }

@@ -39,6 +39,7 @@ import { ok, refuse, type Applied } from './reply.ts';
 import { keptItemNames, titleInLog } from './item-names.ts';
 import { keptConditions, summarySpec } from './run-record.ts';
 import { forgetHome } from './kin.ts';
+import { rememberIfTwin } from './twins.ts';
 import { dropSource, keepSource } from './sources.ts';
 import {
   isFinal,
@@ -808,6 +809,7 @@ function forgetRun(state: CellState, run: RunRecord, asked: boolean): CellEvent 
   dropSource(state, run);
   state.finished.delete(run.number);
   state.runs.delete(run.number);
+  rememberIfTwin(state, run);
   forgetHome(state, run.number, run.requestKey);
   state.finishedModules -= run.modules.length;
   state.finishedBytes -= run.valuesBytes + run.tailsLength;

@@ -40,6 +40,16 @@ export const cellMutants = [
       'A successor calls runs by the ids of the old cell also where that may have given them to others.',
   },
   {
+    name: 'twins-forgotten',
+    rule: '§7 adopt',
+    breaks: 'A run that was cancelled as a twin and removed goes on in a part that comes late.',
+  },
+  {
+    name: 'fences-not-spread',
+    rule: '§7 successor',
+    breaks: 'Two parts that go on from the same entry give the same fences.',
+  },
+  {
     name: 'fences-not-raised',
     rule: '§7 adopt',
     breaks: 'Claims of a run that was taken in may get lower fences than it had.',

@@ -122,7 +122,7 @@ export function answeredRun(state: CellState, key: string): RunRecord | undefine
  * from then on, however wrong any clock was when the request came. A key from a clock that is ahead thus stays, instead
  * of shutting out everybody else. The key of a live run stays: its owner may still be asking.
  */
-function forgetKeys(state: CellState): void {
+export function forgetKeys(state: CellState): void {
   const { requests } = state;
   for (const oldest of oldestKeys(state, requests.size - REQUEST_KEYS_MAX)) {
     const { run } = requests.get(oldest)!;

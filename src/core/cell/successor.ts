@@ -6,11 +6,9 @@ import { assert } from '../lib/assert.ts';
 import type { CellId, LogIndex, NodeId } from '../lib/ids.ts';
 import { mutant } from '../lib/mutants.ts';
 import { skip } from './cell.ts';
+import { leapFences } from './fences.ts';
 import { forgetNames, passEvents, renameUncertain } from './kin.ts';
 import { isRunFinal, type CellState, type RunRecord } from './state.ts';
-
-/** Entries that the old history may still get before its fences mean two things. */
-const FENCE_GAP = 2 ** 28;
 
 export interface Succession {
   readonly cellId: CellId;
@@ -37,7 +35,7 @@ export function succeed(state: CellState, succession: Succession): void {
   state.closedFor = '';
   state.level = Math.max(state.level, succession.level);
   kin.movingTo = '';
-  kin.fenceShift += FENCE_GAP;
+  leapFences(state);
   passEvents(state, 0);
   // The one that has the majority stays senior, unless it is gone.
   if (succession.yields) state.createdAt = state.now + 1;

@@ -47,10 +47,10 @@ export function household(absent: readonly string[], from?: CellState): Plain {
   return householdPlain(sender, {
     absent: absent.map(nodeId),
     exclusive: true,
-    requests: Array.from(from?.requests ?? [], ([key, { run, at }]) => ({
+    requests: Array.from(from?.requests ?? [], ([key, { run, at, home }]) => ({
       key,
       at,
-      ...homeOf(from!, run),
+      ...(home ?? homeOf(from!, run)),
       isKept: from!.runs.has(run),
     })),
     requestHorizon: from?.requestHorizon ?? 0,

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { findRun } from '../../../src/core/cell/accessors.ts';
-import { nodeId, type RunNumber } from '../../../src/core/lib/ids.ts';
+import { fenceAt } from '../../../src/core/cell/kin.ts';
+import { cellId, nodeId, type RunNumber } from '../../../src/core/lib/ids.ts';
 import { cellName, module, spec, succeeded, TestCell } from './cells.ts';
 import { copyOf, goOn, handOver, isWhole, successor } from './halves.ts';
 
@@ -220,4 +221,23 @@ test('two machines that are switched on one after the other each morning remembe
   assert.ok(cell.state.kin.former.length < 10);
   assert.equal(findRun(cell.state, runId), undefined);
   isWhole(cell);
+});
+
+test('parts that go on from the same entry give different fences, also after a merge that was broken off', () => {
+  const cell = new TestCell();
+  cell.apply({ type: 'level', level: 4 });
+  const a = cell.open('a');
+  const run = cell.submit([module('x'), module('y')]);
+  const parts = ['1234567890abcdef1234567890abcdef', 'abcdefabcdefabcdefabcdefabcdefab'].map(
+    (name) => {
+      const part = copyOf(cell);
+      goOn(part, ['b'], { name: cellId(name), agreed: cell.index });
+      return part;
+    },
+  );
+  const [lower, higher] = parts as [TestCell, TestCell];
+  assert.notEqual(lower.claim(run, 0, a), higher.claim(run, 0, a));
+  handOver(higher.state, lower);
+  const next = parts.map((part) => fenceAt(part.state, part.index + 1, 0));
+  assert.ok(next[0]! - next[1]! > 2 ** 20, 'the one that goes on does not run into the other');
 });

@@ -1,0 +1,23 @@
+/** The switch between three machines fails, and each goes on with all runs. A store that sees two of them can tell them apart. */
+import { modulesOf } from '../stage.ts';
+import type { Scenario } from './scenario.ts';
+import { demandOneCell } from './two-clusters.ts';
+
+export const threeApart: Scenario = {
+  name: 'three-apart',
+  number: 'near',
+  tells: 'three machines go on alone from the same entry, and no two executions have one fence',
+  proof: { mutants: ['fences-not-spread'], invariants: ['S17'] },
+  scenery: { nodes: 3, slots: 1, takeover: 'always' },
+  play(scene) {
+    const nodes = scene.three();
+    const key = scene.submit(modulesOf(30, { kind: 'ok', durationMs: 3000 }));
+    scene.run(1000);
+    for (const node of nodes) scene.isolate(node);
+    for (const node of nodes) scene.demandTakeover(node);
+    scene.run(20_000);
+    scene.healAll();
+    demandOneCell(scene);
+    scene.demandSuccess(key, 120_000);
+  },
+};

@@ -1,0 +1,40 @@
+/**
+ * Two clusters have accepted one request. They meet while a machine of one is cut off; the twin is cancelled, and removed. Then that
+ * machine comes, with the twin as it was before.
+ */
+import { findRun } from '../../src/core/cell/accessors.ts';
+import { modulesOf } from '../stage.ts';
+import type { Scenario } from './scenario.ts';
+import { demandOneCell, twoClusters } from './two-clusters.ts';
+
+export const twinComesLate: Scenario = {
+  name: 'twin-comes-late',
+  number: 'near',
+  tells: 'a machine that has missed a merge brings a run that was cancelled in it, and removed',
+  proof: { mutants: ['twins-forgotten'], invariants: ['S44'] },
+  scenery: { nodes: 4, absent: 3, takeover: 'two' },
+  play(scene) {
+    const { senior, junior } = twoClusters(scene);
+    const modules = modulesOf(1, { kind: 'ok', durationMs: 200_000 }, { effectful: true });
+    const key = scene.submit(modules, { node: senior.leader });
+    scene.run(100);
+    scene.submit(modules, { key, node: junior.leader });
+    scene.run(1000);
+    const { runs } = junior.leader.replica!.state;
+    const { runId } = [...runs.values()].find(({ requestKey }) => requestKey === key)!;
+    const twin = () => findRun(scene.newLeader(senior.nodes).replica!.state, runId);
+
+    const late = junior.nodes.find((node) => node !== junior.leader)!;
+    scene.healAll();
+    scene.isolate(late);
+    scene.until('the end of the twin', () => twin()?.phase === 'cancelled', 20_000);
+    scene.demandTakeover(late);
+    const { process, runtime } = senior.leader.incarnation!;
+    process.run(() => runtime.removeRun(twin()!.number, () => undefined));
+    scene.until('the removal of the twin', () => twin() === undefined);
+    scene.healAll();
+    demandOneCell(scene);
+    const { state } = scene.newLeader().replica!;
+    scene.demand('S44', findRun(state, runId) === undefined, `${runId} was removed, and is back`);
+  },
+};
