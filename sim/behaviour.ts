@@ -64,7 +64,7 @@ export function ownName(name: string): string {
   return name.replace(/\[\d+\]$/, '');
 }
 
-/** Set in the environment of a module that puts out a list: how many items it has, and `text` if it is told as text. */
+/** Set in the environment of a module that puts out a list: how many items it has, and `text` or `matrix` if it is told as one. */
 export const LIST_VARIABLE = 'LIST';
 
 export function listOutput(
@@ -74,7 +74,17 @@ export function listOutput(
   const [count, form] = (env[LIST_VARIABLE] ?? '').split(' ');
   if (count === undefined || count === '') return {};
   const list = Array.from({ length: Number(count) }, (_, at) => sum + at);
+  if (form === 'matrix')
+    return { list: JSON.stringify({ n: list, os: ['a', 'b'], exclude: [{ os: 'b' }] }) };
   return { list: form === 'text' ? JSON.stringify(list) : list };
+}
+
+/** The items that `listOutput` stands for. */
+export function itemsOfList(output: Json | undefined): readonly Json[] {
+  const list = (typeof output === 'string' ? JSON.parse(output) : (output ?? [])) as
+    | Json[]
+    | { n: Json[] };
+  return Array.isArray(list) ? list : list.n.map((n) => ({ n, os: 'a' }));
 }
 
 /** Set in the environment of a module that the system kills when fewer bytes are reserved for it. */

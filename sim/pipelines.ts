@@ -5,6 +5,7 @@ import { compileCondition } from '../src/pipeline/condition.ts';
 import {
   LIST_VARIABLE,
   MEMORY_VARIABLE,
+  behaviourOf,
   commandOf,
   type Behaviour,
   type BehaviourKind,
@@ -70,7 +71,11 @@ export function drawPipeline(random: Prng, mix: PipelineMix, name: string): RunS
   if (mix.fileRate > 0) addFiles(random.fork('files'), mix.fileRate, modules);
   if (mix.foreachRate > 0) addForeach(random.fork('foreach'), mix.foreachRate, modules);
   const conditions = random.fork('conditions');
-  if (conditions.chance(mix.conditionRate)) addConditions(conditions, modules);
+  if (conditions.chance(mix.conditionRate)) {
+    addConditions(conditions, modules);
+    excuseItems(random.fork('excuses'), modules);
+  }
+  makeMatrices(random.fork('matrices'), modules);
   describeSome(random.fork('descriptions'), modules);
   giveGraces(random.fork('graces'), mix.graceRate, modules);
   makeHungry(random.fork('hungry'), mix.hungryRate, modules);
@@ -216,6 +221,40 @@ function addConditions(random: Prng, modules: ModuleSpec[]): void {
       ...(random.chance(0.15) ? { together: [random.pick(['one', 'other'])] } : {}),
       ...(needs.length > 1 && random.chance(0.2) ? { after: module.needs.slice(1) } : {}),
     };
+  }
+}
+
+/** Some items of a literal list may fail, and the others may not. */
+function excuseItems(random: Prng, modules: ModuleSpec[]): void {
+  for (const [index, module] of modules.entries()) {
+    const source = module.foreach?.source;
+    if (source?.type !== 'list' || module.continueOnError === true) continue;
+    const excusedItems = [...source.values.keys()].filter(() => random.chance(0.6));
+    if (excusedItems.length === 0 || excusedItems.length === source.values.length) continue;
+    const { durationMs } = behaviourOf(module.action.type === 'run' ? module.action.command : '');
+    const failing = { type: 'run', command: commandOf({ kind: 'fail', durationMs }) } as const;
+    modules[index] = {
+      ...module,
+      excusedItems,
+      ...(random.chance(0.5) ? { action: failing } : {}),
+    };
+  }
+}
+
+/** Some lists that modules put out are whole matrices, for all that take them. */
+function makeMatrices(random: Prng, modules: ModuleSpec[]): void {
+  const makers = new Set<number>();
+  for (const [index, module] of modules.entries()) {
+    const [count] = module.env[LIST_VARIABLE]?.split(' ') ?? [];
+    if (count !== undefined && random.chance(0.4)) {
+      makers.add(index);
+      modules[index] = { ...module, env: { ...module.env, [LIST_VARIABLE]: `${count} matrix` } };
+    }
+    const { foreach } = module;
+    if (foreach?.source.type !== 'value' || foreach.source.output !== 'list') continue;
+    if (!makers.has(foreach.source.module)) continue;
+    const source = { ...foreach.source, noted: true, matrix: true };
+    modules[index] = { ...modules[index]!, foreach: { ...foreach, source } };
   }
 }
 

@@ -12,7 +12,7 @@ import type {
   RunSpec,
 } from '../../src/core/cell/types.ts';
 import type { CellId, Fence, NodeId, RunNumber, SessionId } from '../../src/core/lib/ids.ts';
-import { outputOf, VARIES_VARIABLE } from '../behaviour.ts';
+import { itemsOfList, outputOf, VARIES_VARIABLE } from '../behaviour.ts';
 import { cidsOf } from '../files.ts';
 import type { ExecutionRecord, Ledger } from '../ledger.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';
@@ -355,7 +355,8 @@ export class ClaimChecker implements Checker {
     if (module === undefined || module.item === -1) return;
     const spec = this.#specs.get(`${cell} ${event.run}`)?.modules[module.template];
     // One that may fail ends no others.
-    if (spec?.foreach?.failFast === true && spec.continueOnError !== true)
+    const mayFail = spec?.continueOnError === true || spec?.excusedItems?.includes(module.item);
+    if (spec?.foreach?.failFast === true && mayFail !== true)
       this.#failedLists.add(`${cell} ${event.run}/${module.template}`);
   }
 
@@ -473,11 +474,7 @@ export class ClaimChecker implements Checker {
     if (expansion !== undefined)
       return this.#values(cell, run, producers[item] ?? -1)[source.output] ?? null;
     const list = this.#values(cell, run, source.module)[source.output];
-    return (
-      ((typeof list === 'string' ? JSON.parse(list) : list) as readonly Json[] | undefined)?.[
-        item
-      ] ?? null
-    );
+    return itemsOfList(list)[item] ?? null;
   }
 
   #verdicts(applied: Applied, command: Command | undefined, reply: Reply | undefined): void {

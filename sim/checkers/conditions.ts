@@ -19,6 +19,8 @@ interface FollowedRun {
   readonly phases: Map<number, ModulePhase>;
   /** By module that is an item: whose. */
   readonly templates: Map<number, number>;
+  /** The same: where in its list. */
+  readonly places: Map<number, number>;
   /** What open conditions came to. */
   readonly answers: Map<number, number>;
   cancels: number;
@@ -69,6 +71,7 @@ export class ConditionChecker implements Checker {
       spec,
       phases: new Map(modules.map(({ index, phase }) => [index, phase])),
       templates: new Map(items.map(({ index, template }) => [index, template])),
+      places: new Map(items.map(({ index, item }) => [index, item])),
       answers: new Map(flow.answers),
       cancels: flow.ending?.cancelled === true ? 1 : 0,
       hasBegun: run.startedAt !== 0,
@@ -91,6 +94,7 @@ export class ConditionChecker implements Checker {
         spec: run.spec,
         phases: new Map(),
         templates: new Map(),
+        places: new Map(),
         answers: new Map(),
         cancels: 0,
         hasBegun: false,
@@ -104,8 +108,10 @@ export class ConditionChecker implements Checker {
     if (run === undefined) return;
     if (event.type === 'expanded') {
       run.phases.set(event.module, 'expanded');
-      for (let item = 0; item < event.count; item += 1)
+      for (let item = 0; item < event.count; item += 1) {
         run.templates.set(event.first + item, event.module);
+        run.places.set(event.first + item, item);
+      }
     }
     if (event.type === 'module') {
       if (event.phase === 'claimed' && run.phases.get(event.module) !== 'claimed')
@@ -153,12 +159,13 @@ export class ConditionChecker implements Checker {
   }
 
   /** One failed with which it stands and falls. */
-  #isBoundToFailed({ spec, phases }: FollowedRun, position: number): boolean {
+  #isBoundToFailed(run: FollowedRun, position: number): boolean {
+    const { spec, phases } = run;
     const { together = [] } = spec.modules[position]!;
     return spec.modules.some(
       (other, at) =>
         phases.get(at) === 'failed' &&
-        other.continueOnError !== true &&
+        !mayHaveFailed(run, at) &&
         other.together?.some((name) => together.includes(name)) === true,
     );
   }
@@ -170,19 +177,33 @@ export class ConditionChecker implements Checker {
     return (under & answer & standing) !== 0;
   }
 
-  #standing({ spec, phases }: FollowedRun, position: number): number {
+  #standing(run: FollowedRun, position: number): number {
+    const { spec, phases } = run;
     const counting = (at: number): readonly number[] => countingNeeds(spec.modules[at]!);
     const before = new Set(counting(position));
     for (const each of before) for (const need of counting(each)) before.add(need);
     const all = [...before].map((each) => ({
       phase: phases.get(each),
-      isExcused: spec.modules[each]!.continueOnError === true,
+      isExcused: mayHaveFailed(run, each),
     }));
     if (all.some(({ phase, isExcused }) => phase === 'failed' && !isExcused)) return FAILURE;
     return all.some(({ phase }) => phase === 'skipped' || phase === 'cancelled')
       ? SKIPPED
       : SUCCESS;
   }
+}
+
+/** It may fail, or all of its items may that have. */
+function mayHaveFailed(
+  { spec, phases, templates, places }: FollowedRun,
+  position: number,
+): boolean {
+  const { continueOnError, excusedItems = [] } = spec.modules[position]!;
+  const failed = [...places].filter(
+    ([item]) => templates.get(item) === position && phases.get(item) === 'failed',
+  );
+  const isExcused = failed.length > 0 && failed.every(([, place]) => excusedItems.includes(place));
+  return continueOnError === true || isExcused;
 }
 
 function isOver(phase: ModulePhase | undefined): boolean {
