@@ -10,7 +10,8 @@ import { PlainReader, damaged, type Plain } from '../lib/plain.ts';
 import { specOf } from './accessors.ts';
 import { awaitCarrier, isUnderWay } from './carried-claims.ts';
 import { raiseFences } from './fences.ts';
-import { cancelRun, maybeEndRun, moduleEvent, retire } from './finish.ts';
+import { cancelRun, maybeEndRun, moduleEvent } from './finish.ts';
+import { retire } from './retention.ts';
 import { takeTimes } from './foreign-times.ts';
 import {
   eventPosition,

@@ -3,21 +3,8 @@
  * with conditions every end counts, and `conditions.ts` says what follows.
  */
 import { assert } from '../lib/assert.ts';
-import { jsonText, utf8Length } from '../lib/json-text.ts';
-import type { RunNumber } from '../lib/ids.ts';
 import { mutant } from '../lib/mutants.ts';
-import { forgetResult, forgetResultsOf } from './cache.ts';
-import {
-  FINISHED_AGE_MAX_MS,
-  FINISHED_BYTES_MAX,
-  FINISHED_MODULES_MAX,
-  FINISHED_RUNS_MAX,
-  LIVE_MODULES_MAX,
-  REASON_LENGTH_MAX,
-  SUMMARY_TAILS_LENGTH_MAX,
-  SUMMARY_VALUES_BYTES_MAX,
-  UNDER_ALL,
-} from './limits.ts';
+import { FINISHED_MODULES_MAX, LIVE_MODULES_MAX, REASON_LENGTH_MAX, UNDER_ALL } from './limits.ts';
 import {
   CANCELLED,
   countingNeeds,
@@ -31,16 +18,11 @@ import {
 } from './conditions.ts';
 import { clip, dropClaim, editModule, editRun, setOutcome, setPhase } from './mutate.ts';
 import { liveFences, moduleName, specOf } from './accessors.ts';
-import { madeBlobRefs } from './files.ts';
 import { appendItems, countItems, expansionOf, itemsOf } from './foreach.ts';
 import { leaveGroup, waitsForTurn } from './groups.ts';
-import { listedBytes, ownFailure } from './outcome.ts';
-import { ok, refuse, type Applied } from './reply.ts';
-import { keptItemNames, titleInLog } from './item-names.ts';
-import { keptConditions, summarySpec } from './run-record.ts';
-import { forgetHome } from './kin.ts';
-import { rememberIfTwin } from './twins.ts';
-import { dropSource, keepSource } from './sources.ts';
+import { ownFailure } from './outcome.ts';
+import { ok } from './reply.ts';
+import { titleInLog } from './item-names.ts';
 import {
   isFinal,
   isRunFinal,
@@ -52,6 +34,7 @@ import {
   type ModuleRecord,
   type RunRecord,
 } from './state.ts';
+import { summarise } from './summary.ts';
 import type { CellEvent, ModulePhase, Outcome, RunPhase } from './types.ts';
 import { nextWave, restPhase, type Waves } from './waves.ts';
 
@@ -677,141 +660,4 @@ function stopClaims(state: CellState, module: ModuleRecord, events: CellEvent[])
       why: 'cancelled',
     });
   }
-}
-
-export function valuesBytes(outcome: Outcome | null): number {
-  if (outcome === null) return 0;
-  let bytes = listedBytes(outcome);
-  for (const [name, value] of Object.entries(outcome.values))
-    bytes += utf8Length(name) + utf8Length(jsonText(value));
-  return bytes;
-}
-
-/**
- * Reduces a run that just ended: the spec to names, needs and parameters; values and tails to a budget per run. Tails of
- * failed modules are kept before those of succeeded ones, since they say why.
- */
-function summarise(state: CellState, run: RunRecord): void {
-  keepSource(state, run);
-  const writable = editRun(state, run);
-  writable.spec = summarySpec(
-    run.spec,
-    state.level < 2 ? undefined : keptItemNames(run, state.level),
-    state.level < 3 ? undefined : keptConditions(run.spec),
-  );
-  writable.summary = true;
-  if (run.valuesBytes > SUMMARY_VALUES_BYTES_MAX) {
-    writable.valuesBytes = cutOutcomes(
-      state,
-      run.modules,
-      SUMMARY_VALUES_BYTES_MAX,
-      valuesBytes,
-      (module, outcome) => {
-        forgetResult(state, module);
-        const { digests: _digests, names: _names, ...rest } = outcome;
-        return { ...rest, values: {}, valuesCut: true };
-      },
-    );
-  }
-  if (run.tailsLength > SUMMARY_TAILS_LENGTH_MAX) {
-    for (const module of run.modules) {
-      if (module.executions.some(({ tail }) => tail !== ''))
-        editModule(state, module).executions = module.executions.map((execution) => ({
-          ...execution,
-          tail: '',
-        }));
-    }
-    const failedFirst = [
-      ...run.modules.filter((m) => m.phase === 'failed'),
-      ...run.modules.filter((m) => m.phase !== 'failed'),
-    ];
-    const tailLength = (outcome: Outcome | null): number => outcome?.tail.length ?? 0;
-    writable.tailsLength = cutOutcomes(
-      state,
-      failedFirst,
-      SUMMARY_TAILS_LENGTH_MAX,
-      tailLength,
-      (_module, outcome) => ({ ...outcome, tail: '' }),
-    );
-  }
-}
-
-/** @returns what is kept, at most `budget`. */
-function cutOutcomes(
-  state: CellState,
-  modules: readonly ModuleRecord[],
-  budget: number,
-  sizeOf: (outcome: Outcome | null) => number,
-  cut: (module: ModuleRecord, outcome: Outcome) => Outcome,
-): number {
-  let kept = 0;
-  for (const module of modules) {
-    const size = sizeOf(module.outcome);
-    if (size === 0) continue;
-    if (kept + size <= budget) kept += size;
-    else editModule(state, module).outcome = cut(module, module.outcome!);
-  }
-  return kept;
-}
-
-/**
- * Finished runs over the limits in number, age, modules or bytes, oldest first: what the leader proposes as Retire.
- * @param ageOf how long a run has been kept that ended at this time of the log, which may have leapt since, ms.
- */
-export function retirable(state: CellState, ageOf: (finishedAt: number) => number): RunNumber[] {
-  const list: RunNumber[] = [];
-  let runs = state.finished.size;
-  let modules = state.finishedModules;
-  let bytes = state.finishedBytes;
-  for (const run of state.finished.values()) {
-    const old = ageOf(run.finishedAt) > FINISHED_AGE_MAX_MS;
-    if (
-      !old &&
-      runs <= FINISHED_RUNS_MAX &&
-      modules <= FINISHED_MODULES_MAX &&
-      bytes <= FINISHED_BYTES_MAX
-    )
-      break;
-    list.push(run.number);
-    runs--;
-    modules -= run.modules.length;
-    bytes -= run.valuesBytes + run.tailsLength;
-  }
-  return list;
-}
-
-/** Removes finished runs; a live or unknown one is left alone. */
-export function retire(state: CellState, numbers: readonly RunNumber[], events: CellEvent[]): void {
-  for (const number of numbers) {
-    const run = state.finished.get(number);
-    if (run !== undefined) events.push(forgetRun(state, run, false));
-  }
-}
-
-/** The same of one run, since somebody asked for it. */
-export function removeRun(state: CellState, number: RunNumber): Applied {
-  const run = state.runs.get(number);
-  if (run === undefined) return { reply: refuse('RUN_NOT_FOUND', `no run ${number}`), events: [] };
-  if (!isRunFinal(run.phase))
-    return {
-      reply: refuse(
-        'RUN_LIVE',
-        `run ${run.shortId} has not ended yet: only finished runs are removed`,
-      ),
-      events: [],
-    };
-  return { reply: ok, events: [forgetRun(state, run, true)] };
-}
-
-function forgetRun(state: CellState, run: RunRecord, asked: boolean): CellEvent {
-  const blobs = asked ? [...madeBlobRefs(run)] : [];
-  forgetResultsOf(state, run);
-  dropSource(state, run);
-  state.finished.delete(run.number);
-  state.runs.delete(run.number);
-  rememberIfTwin(state, run);
-  forgetHome(state, run.number, run.requestKey);
-  state.finishedModules -= run.modules.length;
-  state.finishedBytes -= run.valuesBytes + run.tailsLength;
-  return { type: 'runRetired', run: run.number, runId: run.runId, asked, blobs };
 }

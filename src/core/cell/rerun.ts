@@ -4,7 +4,8 @@ import { runOfEntry, type LogIndex } from '../lib/ids.ts';
 import type { Slice } from '../lib/slice.ts';
 import { specOf } from './accessors.ts';
 import { SUCCESS } from './conditions.ts';
-import { valuesBytes } from './finish.ts';
+import type { Writable } from './mutate.ts';
+import { valuesBytes } from './summary.ts';
 import { appendItems, countItems } from './foreach.ts';
 import { orderInSlices } from './needs.ts';
 import { cachedNote, reused } from './reuse.ts';
@@ -23,7 +24,6 @@ import type { Command, ModulePhase, ModuleSpec } from './types.ts';
 import { nextWave, restPhase } from './waves.ts';
 
 type Rerun = Extract<Command, { type: 'rerun' }>;
-type Writable<T> = { -readonly [K in keyof T]: T[K] };
 
 /** Steps (`Slice`) for a module that is taken over. */
 const MODULE_STEPS = 20;

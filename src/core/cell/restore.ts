@@ -19,12 +19,12 @@ import {
 } from '../lib/ids.ts';
 import { mutant } from '../lib/mutants.ts';
 import { PlainReader, damaged, type Plain } from '../lib/plain.ts';
-import { valuesBytes } from './finish.ts';
+import { valuesBytes } from './summary.ts';
 import { isHedgeable } from './hedges.ts';
 import { fenceAt, homeOf, publicIdOf, readKin, type Home } from './kin.ts';
 import { LEVEL } from './level.ts';
 import { FOREACH_ITEMS_MAX, SNAPSHOT_FORMAT, SNAPSHOT_FORMAT_MIN, UNDER_ALL } from './limits.ts';
-import { tailsOf } from './mutate.ts';
+import { tailsOf, type Writable } from './mutate.ts';
 import { requestEntry } from './requests.ts';
 import { raiseMemory } from './raised-memory.ts';
 import { newRun } from './run-record.ts';
@@ -56,8 +56,6 @@ import {
 } from './state.ts';
 import type { Beginning, Capabilities, EarlierExecution, ModulePhase, Outcome } from './types.ts';
 import { nextWave, restPhase, type Waves } from './waves.ts';
-
-type Writable<T> = { -readonly [K in keyof T]: T[K] };
 
 /**
  * @param header as made by `toSections`.

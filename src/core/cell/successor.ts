@@ -8,6 +8,7 @@ import { mutant } from '../lib/mutants.ts';
 import { skip } from './cell.ts';
 import { leapFences } from './fences.ts';
 import { forgetNames, passEvents, renameUncertain } from './kin.ts';
+import type { Writable } from './mutate.ts';
 import { isRunFinal, type CellState, type RunRecord } from './state.ts';
 
 export interface Succession {
@@ -52,7 +53,7 @@ export function succeed(state: CellState, succession: Succession): void {
   });
   for (const run of state.runs.values())
     if (!isRunFinal(run.phase)) {
-      const writable = run as { -readonly [K in keyof RunRecord]: RunRecord[K] };
+      const writable = run as Writable<RunRecord>;
       writable.shared = true;
       writable.revision = state.appliedIndex;
     }

@@ -9,15 +9,8 @@ import { liveFences, specOf } from './accessors.ts';
 import { giveKey } from './cache.ts';
 import { awaitCarrier, isUnderWay } from './carried-claims.ts';
 import { keepHolders } from './copies.ts';
-import {
-  cancelRun,
-  endModule,
-  expandAs,
-  failList,
-  maybeEndRun,
-  moduleEvent,
-  valuesBytes,
-} from './finish.ts';
+import { cancelRun, endModule, expandAs, failList, maybeEndRun, moduleEvent } from './finish.ts';
+import { valuesBytes } from './summary.ts';
 import { itemsOf, producersOf } from './foreach.ts';
 import { dropClaim, editModule, keepPast, setOutcome } from './mutate.ts';
 import { topologicalOrder } from './needs.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
 import { digestedOutputs } from '../../../src/core/cell/files.ts';
-import { retirable } from '../../../src/core/cell/finish.ts';
+import { retirable } from '../../../src/core/cell/retention.ts';
 import { itemSource, listedFile } from '../../../src/core/cell/foreach.ts';
 import { inputsHashOf } from '../../../src/core/cell/inputs.ts';
 import { fromSections, toSections } from '../../../src/core/cell/snapshot.ts';

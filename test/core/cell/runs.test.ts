@@ -3,7 +3,7 @@ import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import { findRun, runsNewestFirst } from '../../../src/core/cell/accessors.ts';
 import { apply } from '../../../src/core/cell/cell.ts';
-import { retirable } from '../../../src/core/cell/finish.ts';
+import { retirable } from '../../../src/core/cell/retention.ts';
 import { learnedDurationMs } from '../../../src/core/cell/learned.ts';
 import * as limits from '../../../src/core/cell/limits.ts';
 import { createCell } from '../../../src/core/cell/state.ts';
