@@ -2,6 +2,7 @@
  * `services` of a module: programs that are started before its command, in the same place, and end with it. They become a
  * part of the command, so that nodes know nothing of them: what a command leaves in the background ends with it anyway.
  */
+import { serviceWords } from '../core/plan/explain-services.ts';
 import { Fields, isReserved } from './fields.ts';
 import type { InputEntry } from './input.ts';
 import { serviceKeys } from './keys.ts';
@@ -79,10 +80,13 @@ const START = [
   'skein_run() { if command -v bash > /dev/null; then exec bash -eo pipefail -c "$1"; else exec sh -ec "$1"; fi; }',
   // A question, not a step: as in any `if`, its last command answers it.
   'skein_ready() { if [ -n "$1" ]; then if command -v bash > /dev/null; then bash -c "$1"; else sh -c "$1"; fi > /dev/null 2>&1; else [ -z "$2" ] || skein_open "$2"; fi; }',
-  'skein_service() { skein_began=$(date +%s); (skein_run "$3") & skein_pid=$!',
-  'until skein_ready "$4" "$5"; do if ! kill -0 $skein_pid 2> /dev/null; then echo "service $1 ended before it was ready" >&2; exit 1; fi',
-  'if [ $(($(date +%s) - skein_began)) -ge "$2" ]; then echo "service $1 was not ready within $2 s" >&2; exit 1; fi',
-  'sleep 0.1; done; }',
+  // A full disk is no reason to fail here.
+  'skein_say() { echo "$1" 2> /dev/null >> "${SKEIN_PROGRESS:-/dev/null}" || :; }',
+  `skein_service() { skein_say "${serviceWords.waits('$1', '$2')}"`,
+  'skein_began=$(date +%s); (skein_run "$3") & skein_pid=$!',
+  `until skein_ready "$4" "$5"; do if ! kill -0 $skein_pid 2> /dev/null; then echo "${serviceWords.ended('$1')}" >&2; exit 1; fi`,
+  `if [ $(($(date +%s) - skein_began)) -ge "$2" ]; then echo "${serviceWords.late('$1', '$2')}" >&2; exit 1; fi`,
+  'sleep 0.1; done; skein_say "service $1 is ready"; }',
 ].join('; ');
 
 /**

@@ -26,6 +26,7 @@ async function printed(
       env: {
         PATH: `${path.dirname(process.execPath)}:${shell.path}`,
         SKEIN_OUTPUT: path.join(folder, 'output'),
+        SKEIN_PROGRESS: path.join(folder, 'progress'),
         ...variables,
       },
       encoding: 'utf8',
@@ -114,6 +115,15 @@ test('the last command of `ready` answers it, whatever those before it said', as
     JSON.stringify({ modules: { a: { services, run: 'echo there; kill %1 %2' } } }),
   );
   assert.equal(said['a'], 'there');
+});
+
+test('the progress of a module says which service it waits for', async (t) => {
+  const services = { db: { run: 'true', ready: 'true', timeout: '9s' } };
+  const said = await printed(
+    t,
+    JSON.stringify({ modules: { a: { services, run: 'cat "$SKEIN_PROGRESS"' } } }),
+  );
+  assert.equal(said['a'], 'waits for service db to be ready, 9 s at most\nservice db is ready');
 });
 
 test('services need no bash', async (t) => {

@@ -73,6 +73,21 @@ test('a pause of a run: through one node, seen by all, told to whoever follows, 
   await assert.rejects(within(cluster, apis[0]!.pause('nothing')), code('RUN_NOT_FOUND'));
 });
 
+test('a module that outlives its cancelled run tells how much of its grace is left', async () => {
+  const cluster = steadyCluster({ seed: 'grace', nodes: 3 });
+  const api = apiOf(cluster.nodes[1]!);
+  const stubborn = module('a', [], { action: { type: 'run', command: 'late 600000' } });
+  const runId = await submit(cluster, spec([{ ...stubborn, graceMs: 60_000 }]));
+  await within(cluster, api.cancel(runId, ''));
+  cluster.run(10_000);
+  assert.match(
+    (await within(cluster, api.explain(runId, 'a'))).summary,
+    /^the run was cancelled; was told to stop 1\d s ago, and has not ended on \S+ yet: it is killed in [45]\d s, when its `grace` of 60 s is over$/,
+  );
+  cluster.run(55_000);
+  assert.equal((await within(cluster, api.explain(runId, 'a'))).summary, 'the run was cancelled');
+});
+
 test('a pause of the queue: nothing new is executed, it survives the leader, and status, queue and explanations say so', async () => {
   const cluster = steadyCluster({ seed: 'pause-queue', nodes: 3 });
   const [node] = cluster.nodes.filter((other) => other !== leaderOf(cluster));

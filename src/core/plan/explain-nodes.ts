@@ -1,10 +1,12 @@
 /** What each node could do for a module now, and what all of them together mean for it. */
 import { lacking, MILLI, totalMilliCpu, type Requirement } from '../cell/matching.ts';
 import type { CellState, SessionRecord } from '../cell/state.ts';
+import type { RunningClaim } from '../cell/types.ts';
 import type { Fence, NodeId, SessionId } from '../lib/ids.ts';
 import { sizeText } from '../lib/size-text.ts';
 import type { Reason } from './explain.ts';
 import type { Competition } from './explain-ahead.ts';
+import { stoppingCount } from './explain-grace.ts';
 import { counted, listed, span } from './explain-words.ts';
 
 /** A session as whoever leads knows it, beyond the log. */
@@ -19,6 +21,8 @@ export interface NodeOutlook {
   readonly awaitingCopies?: ReadonlySet<Fence>;
   /** Claims there whose inputs took a while, with the ms since they were there. @default none */
   readonly fetchedAgoMs?: ReadonlyMap<Fence, number>;
+  /** All that the node had at its last keepalive, also what was told to stop. @default none */
+  readonly running?: readonly RunningClaim[];
 }
 
 /**
@@ -89,7 +93,7 @@ function verdictOf(
   session: SessionRecord,
   requirement: Requirement,
   lacks: readonly string[],
-  soft: Pick<NodeOutlook, 'slots' | 'silentMs'>,
+  soft: Pick<NodeOutlook, 'slots' | 'silentMs' | 'running'>,
   { priority, competition }: Rank,
 ): Pick<NodeAnswer, 'verdict' | 'text'> & { readonly ahead?: number } {
   const { capabilities, milliCpuUsed, memoryUsed } = session;
@@ -103,15 +107,20 @@ function verdictOf(
       verdict: 'silent',
       text: `does not answer (last heard of ${span(soft.silentMs)} ago)`,
     };
+  const stopping = soft.slots < capabilities.slots ? stoppingCount(state, soft) : 0;
+  const taken = `cpu is taken by ${counted(stopping, 'cancelled module')} within \`grace\``;
   if (!(soft.slots > 0))
-    return { verdict: 'closed', text: 'offers no slots now: it starts or stops' };
+    return {
+      verdict: 'closed',
+      text: `offers no slots now: ${stopping > 0 ? taken : 'it starts or stops'}`,
+    };
   const total = Math.min(totalMilliCpu(capabilities), Math.round(soft.slots * MILLI));
   const waiting = (): number => competition.ahead(priority, session);
   if (milliCpuUsed + requirement.milliCpu > total)
     return {
       verdict: 'full',
       ahead: waiting(),
-      text: `full (${milliCpuUsed / MILLI} of ${total / MILLI} cpu in use; needs ${requirement.milliCpu / MILLI})`,
+      text: `full (${milliCpuUsed / MILLI} of ${total / MILLI} cpu in use; needs ${requirement.milliCpu / MILLI})${stopping > 0 ? `; more ${taken}` : ''}`,
     };
   if (requirement.memory > 0 && memoryUsed + requirement.memory > capabilities.memory) {
     return {

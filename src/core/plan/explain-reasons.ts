@@ -3,7 +3,7 @@
  */
 import { ABROAD_KEY, hasRivals, waitsWithGroup, yieldProblem } from '../cell/abroad.ts';
 import { liveClaims, moduleName, specOf } from '../cell/accessors.ts';
-import { isMet } from '../cell/conditions.ts';
+import { conditionText, isMet } from '../cell/conditions.ts';
 import { isNotMadeAgain } from '../cell/copies.ts';
 import { isOwnKey, itemsText } from '../cell/foreach.ts';
 import { aheadOf } from '../cell/groups.ts';
@@ -26,6 +26,7 @@ import { isAsked } from '../cell/waves.ts';
 import { shellWord } from '../lib/shell-word.ts';
 import { absentSources } from './absent-inputs.ts';
 import type { Reason } from './explain.ts';
+import { failedService } from './explain-services.ts';
 import { counted, listed, nodeName, moduleLabel, onNode, ordinal, span } from './explain-words.ts';
 import { NAMES_SHOWN_MAX } from './limits.ts';
 
@@ -73,7 +74,9 @@ function needsReason(state: CellState, module: ModuleRecord, now: number): Reaso
           ? `${name} (ready)`
           : name;
     });
-  return [{ code: 'needs', text: `waits for ${listed(names)}` }];
+  const condition = conditionText(specOf(module));
+  const then = condition === '' ? '' : `; then its \`if\` decides: ${condition}`;
+  return [{ code: 'needs', text: `waits for ${listed(names)}${then}` }];
 }
 
 /** Files that are lost: its own, which explains what is seen, and those that it takes, for which it waits. */
@@ -138,7 +141,7 @@ function barrierReason({ run, template }: ModuleRecord): Reason[] {
 function retryReason(module: ModuleRecord, now: number): Reason[] {
   if (module.notBefore <= now) return [];
   const { attempts } = specOf(module).retry;
-  const code = module.outcome?.error?.code;
+  const after = afterText(module);
   if (module.inputsMissed > 0 && module.failures === 0)
     return [
       {
@@ -149,13 +152,26 @@ function retryReason(module: ModuleRecord, now: number): Reason[] {
   const attempt =
     module.failures === 0
       ? ''
-      : ` (attempt ${module.failures + 1} of ${attempts}${code === undefined ? '' : `, after ${code}`})`;
+      : ` (attempt ${module.failures + 1} of ${attempts}${after === '' ? '' : `, after ${after}`})`;
   return [
     {
       code: 'retry',
       text: `next attempt in ${Math.ceil((module.notBefore - now) / 1_000)} s${attempt}`,
     },
   ];
+}
+
+/** How the last attempt failed, '' when that is not known; with the exit code where `retry` goes by it. */
+function afterText(module: ModuleRecord): string {
+  const { outcome } = module;
+  if (outcome?.error == null) return '';
+  const { code } = outcome.error;
+  const service = failedService(outcome);
+  if (service !== '') return `${code}: ${service}`;
+  const { only, never } = specOf(module).retry;
+  if ((only ?? never) === undefined) return code;
+  const end = code === 'MODULE_EXIT' ? `exit code ${outcome.exitCode}` : code;
+  return `${end}, which ${only === undefined ? '`never` does not name' : '`only` allows'}`;
 }
 
 export function pauseReasons(state: CellState, run: RunRecord, now: number): Reason[] {

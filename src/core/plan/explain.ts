@@ -16,11 +16,13 @@ import {
   type ModuleRecord,
   type RunRecord,
 } from '../cell/state.ts';
-import type { NodeId, RunNumber, SessionId } from '../lib/ids.ts';
+import type { ModuleSpec } from '../cell/types.ts';
+import type { Fence, NodeId, RunNumber, SessionId } from '../lib/ids.ts';
 import { memoryText } from '../lib/memory-text.ts';
 import { sizeText } from '../lib/size-text.ts';
 import type { Slice } from '../lib/slice.ts';
 import { Competition, priorityOf } from './explain-ahead.ts';
+import { isStopping, overdueText, stoppingText } from './explain-grace.ts';
 import { inputPlaces, missingBytes, type InputPlaces } from './locality.ts';
 import {
   nodeStands,
@@ -37,6 +39,7 @@ import {
   type PlacementSource,
 } from './explain-placement.ts';
 import { admissionReasons, fileReasons, memoryReason, waitingReasons } from './explain-reasons.ts';
+import { awaitedService, failedService } from './explain-services.ts';
 import { listed, nodeName, onNode, span } from './explain-words.ts';
 import { EXPLAIN_GROUP_NAMES_MAX, EXPLAIN_GROUPS_MAX, FETCHED_BYTES_MIN } from './limits.ts';
 import { triedNodes } from './tried.ts';
@@ -107,6 +110,10 @@ export interface ExplainInit {
   readonly outlook?: readonly NodeOutlook[] | undefined;
   /** The planner of whoever leads; undefined when only the log is at hand. */
   readonly placements?: PlacementSource | undefined;
+  /** What an execution said last of how far it is. @default nothing was heard */
+  readonly progress?: (fence: Fence) => { readonly message: string } | undefined;
+  /** All that was said of a module whose run has ended, and keeps a summary only. @default it is not known */
+  readonly keptSpec?: (module: ModuleRecord) => ModuleSpec | undefined;
 }
 
 /** Steps (`Slice`) to find out with which others a module is kept by the same. */
@@ -126,8 +133,15 @@ export class Explainer {
   readonly #views = new Map<string, NodesView>();
   #competition: Competition | undefined;
   readonly #placements: PlacementSource | undefined;
+  readonly #progress: ExplainInit['progress'];
+  readonly #keptSpec: ExplainInit['keptSpec'];
 
-  constructor(state: CellState, { now, outlook, placements }: ExplainInit = {}) {
+  constructor(
+    state: CellState,
+    { now, outlook, placements, progress, keptSpec }: ExplainInit = {},
+  ) {
+    this.#progress = progress;
+    this.#keptSpec = keptSpec;
     this.#state = state;
     this.#now = Math.max(now ?? 0, state.now);
     this.#placements = placements;
@@ -147,6 +161,11 @@ export class Explainer {
   /** The reasons in one line, without looking at each node again for each module. */
   summary(module: ModuleRecord): string {
     return inOneLine(this.#reasons(module));
+  }
+
+  /** It is cancelled, and still executed. */
+  isStopping(module: ModuleRecord): boolean {
+    return isStopping(this.#state, module, this.#outlook);
   }
 
   #reasons(module: ModuleRecord): readonly Reason[] {
@@ -266,11 +285,15 @@ export class Explainer {
     const { awaitingCopies, fetching } = this.#outlook?.get(session) ?? {};
     if (awaitingCopies?.has(fence) === true || this.#state.awaitingCopies.has(fence))
       return `has ended on ${nodeName(this.#state, nodeId)}; its result counts when another node has a copy of its files`;
-    const does = fetching?.has(fence) === true ? 'its inputs are being fetched' : 'runs';
+    const does = fetching?.has(fence) === true ? fetchedText(specOf(module)) : 'runs';
     const beside =
       hedge === null ? '' : ` and, as a second copy, ${onNode(this.#state, hedge, this.#now)}`;
-    const more = memoryReason(module).map(({ text }) => `; ${text}`);
-    return `${does} ${onNode(this.#state, module, this.#now)}${beside}${which}${before}${silent}${more.join('')}${note === '' ? '' : `; ${note}`}`;
+    const more = [
+      overdueText(module, this.#now) || awaitedService(this.#progress?.(fence)?.message),
+      ...memoryReason(module).map(({ text }) => text),
+      note,
+    ].map((text) => (text === '' ? '' : `; ${text}`));
+    return `${does} ${onNode(this.#state, module, this.#now)}${beside}${which}${before}${silent}${more.join('')}`;
   }
 
   #ended(module: ModuleRecord): string {
@@ -283,8 +306,11 @@ export class Explainer {
           ? note
           : `${phase}${outcome?.error == null ? '' : `: ${outcome.error.code}`}`;
     const isExcused = phase === 'failed' && !isFault(module);
+    const spec = module.run.summary ? this.#keptSpec?.(module) : specOf(module);
     return [
       how,
+      phase === 'failed' ? failureText(module) : '',
+      this.isStopping(module) ? stoppingText(this.#state, module, spec, this.#now) : '',
       isExcused ? 'the run does not fail for it: `continue-on-error`' : '',
       how === note ? '' : note,
       memory,
@@ -292,6 +318,19 @@ export class Explainer {
       .filter((text) => text !== '')
       .join('; ');
   }
+}
+
+/** A cache is looked for, and fetched, as the last of the inputs. */
+function fetchedText({ caches }: ModuleSpec): string {
+  return caches === undefined
+    ? 'its inputs are being fetched'
+    : 'its inputs and what its `cache` keys find are being fetched';
+}
+
+/** Beside the code: `retry` goes by exit codes, too. */
+function failureText({ outcome, note }: ModuleRecord): string {
+  const message = outcome?.error?.message ?? '';
+  return failedService(outcome) || (note.includes(message) ? '' : message);
 }
 
 function inOneLine(reasons: readonly Reason[]): string {

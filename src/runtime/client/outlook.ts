@@ -45,12 +45,23 @@ export function queryContext(
 function outlookOf(sessions: LeaderSessions, now: number): NodeOutlook[] {
   return Array.from(
     sessions.all(),
-    ({ id, slots, released, downSince, lastHeardAt, awaitingCopies, fetching, fetchedAt }) => {
+    ({
+      id,
+      slots,
+      released,
+      downSince,
+      lastHeardAt,
+      running,
+      awaitingCopies,
+      fetching,
+      fetchedAt,
+    }) => {
       const lost = released || downSince !== undefined;
       return {
         session: id,
         slots,
         silentMs: lost ? Math.max(1, Math.round(now - lastHeardAt)) : 0,
+        running,
         awaitingCopies,
         fetching,
         fetchedAgoMs: new Map(Array.from(fetchedAt, ([fence, at]) => [fence, now - at])),

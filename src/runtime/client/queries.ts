@@ -32,7 +32,7 @@ import { listRuns, moduleView, nodeWork, runSummary, runViewInSlices } from './v
 export const RUNS_LISTED_MAX = 10_000;
 
 /** What whoever answers knows beside the state; looked at for answers that need it. */
-export type QueryContext = () => ExplainInit & {
+export type QueryContext = () => Omit<ExplainInit, 'progress'> & {
   /** How far an execution says it is, as far as whoever answers has heard. */
   readonly progress?: (fence: Fence) => Progress | undefined;
   /** How long a run has been kept that ended at this time of the log, ms. */
@@ -64,6 +64,7 @@ export function* answerInSlices(
       yield* runExplanation(state, run, new Explainer(state, known), known.now ?? 0, slice),
     );
   }
+  if (query === 'explainModule') return yield* explainModule(state, context, argument, slice);
   if (query === 'explainQueue')
     return plain(yield* queueExplanation(state, new Explainer(state, context()), slice));
   if (query === 'activity') {
@@ -73,6 +74,23 @@ export function* answerInSlices(
   if (query === 'nodeLoss' && typeof argument === 'string')
     return plain(yield* workLoss(state, argument as NodeId, slice));
   return answerAtOnce(state, context, query, argument);
+}
+
+/** The `grace` of a module that outlives its cancelled run is only in what the run was submitted as. */
+function* explainModule(
+  state: CellState,
+  context: QueryContext,
+  argument: Json,
+  slice: Slice,
+): Generator<undefined, Json | SkeinError> {
+  const module = withModule(state, argument, (found) => found);
+  if (module instanceof SkeinError) return module;
+  const known = context();
+  const explainer = new Explainer(state, known);
+  if (!explainer.isStopping(module)) return plain(moduleExplanation(module, explainer));
+  const whole = yield* keptSpec(state, module.run, slice);
+  const spec = whole instanceof SkeinError ? undefined : whole.modules[module.template];
+  return plain(moduleExplanation(module, new Explainer(state, { ...known, keptSpec: () => spec })));
 }
 
 /** What a run was submitted as, also when it has ended. */
@@ -120,10 +138,6 @@ function answerAtOnce(
     case 'table':
     case 'explainRun':
       return unknownRun(state, argument);
-    case 'explainModule':
-      return withModule(state, argument, (module) =>
-        plain(moduleExplanation(module, new Explainer(state, context()))),
-      );
     case 'modulePositions':
       return modulePositions(state, argument);
     case 'module':
@@ -207,11 +221,11 @@ function modulePositions(state: CellState, argument: Json): Json | SkeinError {
 }
 
 /** @param argument `{ run, module }`, both as users name them. */
-function withModule(
+function withModule<Answer>(
   state: CellState,
   argument: Json,
-  answer: (module: ModuleRecord, run: RunRecord) => Json | SkeinError,
-): Json | SkeinError {
+  answer: (module: ModuleRecord, run: RunRecord) => Answer,
+): Answer | SkeinError {
   const { run: id, module: name } = (argument ?? {}) as { run?: Json; module?: Json };
   return withRun(state, id ?? null, (run) => {
     const module = findModule(run, name ?? null);
@@ -219,11 +233,11 @@ function withModule(
   });
 }
 
-function withRun(
+function withRun<Answer>(
   state: CellState,
   argument: Json,
-  answer: (run: RunRecord) => Json | SkeinError,
-): Json | SkeinError {
+  answer: (run: RunRecord) => Answer,
+): Answer | SkeinError {
   const found = typeof argument === 'string' ? findRun(state, argument) : undefined;
   return found === undefined ? unknownRun(state, argument) : answer(found);
 }

@@ -4,6 +4,7 @@
  */
 import type { Fence, MemberId, NodeId, RunNumber, SessionId } from '../../core/lib/ids.ts';
 import type { CellState } from '../../core/cell/state.ts';
+import type { RunningClaim } from '../../core/cell/types.ts';
 import type { WorkMessage } from '../../protocol/messages.ts';
 
 export interface SoftSession {
@@ -30,6 +31,8 @@ export interface SoftSession {
   released: boolean;
   /** When each claim was last sent to the node, so that it is not sent again within a moment. */
   readonly assigned: Map<Fence, number>;
+  /** All that the node had at its last keepalive, also what was told to stop. For explanations. */
+  running: readonly RunningClaim[];
   /** Fences of modules that succeeded there and wait for copies of their files. */
   awaitingCopies: ReadonlySet<Fence>;
   /** Fences of modules there that still wait for their inputs. */
@@ -88,6 +91,7 @@ export class LeaderSessions {
       clockAheadMs: undefined,
       released: false,
       assigned: new Map(),
+      running: [],
       awaitingCopies: noFences,
       fetching: noFences,
       fetchedAt: new Map(),
@@ -149,6 +153,7 @@ export class LeaderSessions {
       slots,
       load,
       receiveBytesPerSecond,
+      running,
       awaitingCopies: new Set(awaitingCopies),
       fetching: isFetching,
       fetchedAt,

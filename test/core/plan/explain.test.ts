@@ -1,6 +1,7 @@
 /** Goal: for every reason why a module is not running there is a sentence that names what would help, and a word for each node. */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
+import { UNDER_ALL } from '../../../src/core/cell/limits.ts';
 import { succeed } from '../../../src/core/cell/successor.ts';
 import { drained, Slice } from '../../../src/core/lib/slice.ts';
 import {
@@ -146,10 +147,94 @@ test('a retry, a failed, a skipped and a cancelled module', () => {
   );
   at.cell.now += 12_000;
   at.cell.result(at.run, 0, at.cell.claim(at.run, 0, session), failed());
-  assert.deepEqual([at.why(0), at.why(1)], ['MODULE_EXIT', 'needs a, which failed']);
+  assert.deepEqual([at.why(0), at.why(1)], ['MODULE_EXIT; it failed', 'needs a, which failed']);
   const other = at.submit([module('c')]);
   at.cell.apply({ type: 'cancel', run: other, reason: 'no need' });
   assert.equal(at.why(0, {}, other), 'the run was cancelled: no need');
+});
+
+test('a service that is waited for, and one that failed', () => {
+  const at = new Case([module('a', [], { retry: { attempts: 2, backoffMs: 1_000 } })]);
+  const session = at.cell.open('x');
+  const fence = at.cell.claim(at.run, 0, session);
+  const saying = (message: string): string => at.why(0, { progress: () => ({ message }) });
+  assert.equal(
+    saying('waits for service db to be ready, 60 s at most'),
+    'runs on node-x for 0 s (attempt 1 of 2); its command has not begun: it waits for service db to be ready, 60 s at most',
+  );
+  assert.equal(saying('service db is ready'), 'runs on node-x for 0 s (attempt 1 of 2)');
+  at.cell.result(at.run, 0, fence, {
+    ...failed(),
+    tail: 'no\nservice db ended before it was ready\n',
+  });
+  assert.match(
+    at.why(0),
+    /^next attempt .*: service db ended before it was ready, so its command did not begin\)$/,
+  );
+  at.cell.now += 1_000;
+  const late = { ...failed(), tail: 'service db was not ready within 60 s\nbye\n' };
+  at.cell.result(at.run, 0, at.cell.claim(at.run, 0, session), late);
+  assert.equal(
+    at.why(0),
+    'MODULE_EXIT; service db was not ready within 60 s, so its command did not begin',
+  );
+});
+
+test('within its grace after its timeout', () => {
+  const action = { type: 'run', command: 'x' } as const;
+  const at = new Case([{ ...module('a', [], { action, timeoutMs: 10_000 }), graceMs: 30_000 }]);
+  at.cell.claim(at.run, 0, at.cell.open('x'));
+  const after = (ms: number): string => at.why(0, { now: at.cell.now + ms });
+  assert.equal(after(9_000), 'runs on node-x for 9 s');
+  assert.equal(
+    after(14_000),
+    'runs on node-x for 14 s; was told to stop 4 s ago, after its timeout of 10 s: it is killed in 26 s, when its `grace` of 30 s is over',
+  );
+  assert.match(after(41_000), /timeout of 10 s: its `grace` of 30 s is over$/);
+});
+
+test('within its grace after a cancel, and who waits for its cpu', () => {
+  const at = new Case([module('a')]);
+  const session = at.cell.open('x');
+  const running = [{ run: at.run, module: 0, fence: at.cell.claim(at.run, 0, session) }];
+  at.cell.apply({ type: 'cancel', run: at.run, reason: '' });
+  at.cell.now += 3_000;
+  const outlook = at.outlook(new Map([[session, { running, slots: 0 }]]));
+  assert.equal(
+    at.why(0, { outlook }),
+    'the run was cancelled; was told to stop 3 s ago, and has not ended on node-x yet: it is killed when its `grace` is over',
+  );
+  assert.equal(at.why(0, { outlook: at.outlook() }), 'the run was cancelled');
+  assert.deepEqual(at.nodes(0, { outlook }, at.submit([module('b')])), [
+    'node-x closed: offers no slots now: cpu is taken by 1 cancelled module within `grace`',
+  ]);
+});
+
+test('an `if` that is to come, what `retry` goes by, a cache that is fetched', () => {
+  const cache = {
+    key: 'k',
+    restoreKeys: [],
+    paths: ['d'],
+    policy: 'pull-push',
+    when: 'on_success',
+  } as const;
+  const at = new Case([
+    module('a', [], { retry: { attempts: 2, backoffMs: 1_000, only: ['1'] } }),
+    { ...module('b', [0]), condition: { text: 'always()', under: UNDER_ALL, open: false } },
+    { ...module('c', [], { action: { type: 'run', command: 'x' } }), caches: [cache] },
+  ]);
+  const session = at.cell.open('x');
+  at.cell.result(at.run, 0, at.cell.claim(at.run, 0, session), failed());
+  assert.equal(
+    at.why(0),
+    'next attempt in 1 s (attempt 2 of 2, after exit code 1, which `only` allows)',
+  );
+  assert.equal(at.why(1), 'waits for a (ready); then its `if` decides: always()');
+  const fetching = new Set([at.cell.claim(at.run, 2, session)]);
+  assert.match(
+    at.why(2, { outlook: at.outlook(new Map([[session, { fetching }]])) }),
+    /what its `cache` keys find are being fetched on node-x/,
+  );
 });
 
 test('the queue is paused, the run is paused, or both', () => {

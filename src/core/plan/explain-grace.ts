@@ -1,0 +1,60 @@
+/** Executions that were told to stop, and have their `grace` to do so. */
+import { specOf } from '../cell/accessors.ts';
+import { graceMsOf } from '../cell/policy.ts';
+import { moduleAt, type CellState, type ModuleRecord } from '../cell/state.ts';
+import type { ModuleSpec } from '../cell/types.ts';
+import type { SessionId } from '../lib/ids.ts';
+import type { NodeOutlook } from './explain-nodes.ts';
+import { nodeName, span } from './explain-words.ts';
+
+/**
+ * Of a module that is claimed. Its node stops it without a word to anybody, so only the clock tells.
+ * @returns '' while it has time left.
+ */
+export function overdueText(module: ModuleRecord, now: number): string {
+  const spec = specOf(module);
+  const overMs = now - module.startedAt - spec.timeoutMs;
+  return spec.timeoutMs === 0 || overMs < 0
+    ? ''
+    : `was told to stop ${span(overMs)} ago, after its timeout of ${span(spec.timeoutMs)}${killText(spec, overMs)}`;
+}
+
+/** It is cancelled, and its node still has it. Without a leader that is known of those that hold a limit or a group. */
+export function isStopping(
+  state: CellState,
+  { phase, nodeId, fence }: ModuleRecord,
+  outlook: ReadonlyMap<SessionId, NodeOutlook> | undefined,
+): boolean {
+  if (phase !== 'cancelled' || nodeId === '') return false;
+  const known = outlook?.get(state.sessionOfNode.get(nodeId) ?? 0);
+  return state.ending.has(fence) || known?.running?.some((one) => one.fence === fence) === true;
+}
+
+/** @param spec undefined when it is not kept. */
+export function stoppingText(
+  state: CellState,
+  { nodeId, finishedAt }: ModuleRecord,
+  spec: ModuleSpec | undefined,
+  now: number,
+): string {
+  const agoMs = now - finishedAt;
+  const kill =
+    spec === undefined ? ': it is killed when its `grace` is over' : killText(spec, agoMs);
+  return `was told to stop ${span(agoMs)} ago, and has not ended on ${nodeName(state, nodeId)} yet${kill}`;
+}
+
+/** How many that are cancelled still take cpu on a node. The log has given it back already. */
+export function stoppingCount(state: CellState, { running = [] }: Partial<NodeOutlook>): number {
+  return running.filter(({ run, module }) => moduleAt(state, run, module)?.phase === 'cancelled')
+    .length;
+}
+
+function killText(spec: ModuleSpec, agoMs: number): string {
+  // A function in the process of a node cannot be killed.
+  if (spec.action.type === 'registered') return '';
+  const graceMs = graceMsOf(spec);
+  const grace = `its \`grace\` of ${span(graceMs)} is over`;
+  return agoMs < graceMs
+    ? `: it is killed in ${span(graceMs - agoMs + 999)}, when ${grace}`
+    : `: ${grace}`;
+}
