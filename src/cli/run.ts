@@ -219,8 +219,10 @@ async function compileSource(
         ? source.file
         : resolve(io.cwd, source.file),
   );
-  const spec = await compileRun(pipeline, given, { ...options, directory: io.cwd });
-  for (const doubt of doubtsOf(spec)) line(io.stderr, `warning: ${doubt}`);
+  const told: string[] = [];
+  const onDoubt = (doubt: string): void => void told.push(doubt);
+  const spec = await compileRun(pipeline, given, { ...options, directory: io.cwd, onDoubt });
+  for (const doubt of doubtsOf(spec, told)) line(io.stderr, `warning: ${doubt}`);
   return options.isOnlySeen === true
     ? spec
     : withOrigin(spec, onlyModules(pipeline, options.only ?? []), given, options.place);

@@ -2,6 +2,7 @@
 import { FOREACH_ITEMS_MAX, PARALLEL_MAX } from '../core/cell/limits.ts';
 import { notedList, type Noted } from '../core/lib/written.ts';
 import { expressionSource, notedOf, type ForeachDraft } from './check-foreach.ts';
+import { strayExclude } from './doubts.ts';
 import { ExpressionProblem, onlyExpression } from './expression-syntax.ts';
 import { describe, Fields, isReserved } from './fields.ts';
 import type { InputEntry, InputNode } from './input.ts';
@@ -82,6 +83,7 @@ function sourceOf(
     exclude: named.get('exclude') ?? [],
   };
   if (problems.count > before) return undefined;
+  doubtExcludes(node.entries, matrix, strategy, problems);
   const texts = lists.flatMap(([, list]) => (typeof list === 'string' ? [list] : []));
   if (texts.length > 0) return sourceOfTexts(node, matrix, texts, strategy, problems);
   const combinations = literalCombinations(matrix);
@@ -90,6 +92,20 @@ function sourceOf(
     return undefined;
   }
   return { type: 'list', ...notedList(combinations) };
+}
+
+function doubtExcludes(
+  entries: readonly InputEntry[],
+  { dimensions }: Matrix,
+  strategy: Fields,
+  problems: Problems,
+): void {
+  const names = dimensions.map(([name]) => name);
+  const list = entries.find(({ key }) => key === 'exclude')?.value;
+  for (const item of list?.kind === 'list' ? list.items : [])
+    for (const { key, keySpan } of item.kind === 'map' ? item.entries : [])
+      if (!names.includes(key))
+        problems.doubt(keySpan, `${strategy.label('matrix')}: ${strayExclude(key, names)}`);
 }
 
 function literalCombinations(matrix: Matrix): readonly Noted[] | string {

@@ -111,6 +111,10 @@ export function checkPipeline(
       directory: source.directory,
       text: source.text,
       isPartial: given.parts.size > 0 || envFiles.size > 0,
+      doubts: [
+        ...problems.doubts,
+        ...[...given.parts.values()].flatMap(({ origin }) => origin.doubts),
+      ],
       sourceSpan: fields.get('source')?.span ?? NOWHERE,
       actionSpans: new Map(drafts.map((draft) => [draft.module.name, draft.actionSpan])),
     },

@@ -45,6 +45,8 @@ export interface CompileOptions extends FileOptions {
   readonly beside?: Beside;
   /** Names of modules that are executed, with all that they need. @default all */
   readonly only?: readonly string[];
+  /** Hears of what is valid and hardly meant, and cannot be seen in the run; perhaps twice. @default nobody */
+  readonly onDoubt?: (doubt: string) => void;
 }
 
 /**
@@ -59,10 +61,13 @@ export interface CompileOptions extends FileOptions {
 export async function compileRun(
   whole: Pipeline,
   given: Readonly<Record<string, Json>> = {},
-  { isOnlySeen = false, only = [], beside, ...files }: CompileOptions = {},
+  { isOnlySeen = false, only = [], beside, onDoubt, ...files }: CompileOptions = {},
 ): Promise<RunSpec> {
   const standIns = isOnlySeen ? standInsFor(whole, given) : {};
-  const pipeline = onlyModules(withParts(whole, { ...given, ...standIns }, standIns), only);
+  const pipeline = onlyModules(
+    withParts(whole, { ...given, ...standIns }, standIns, onDoubt),
+    only,
+  );
   const resolved = resolveParams(pipeline, { ...given, ...standIns });
   const wanted = await wantedFiles(pipeline, resolved, given, files);
   // What can be told without the files comes before they are sent.
@@ -74,6 +79,7 @@ export async function compileRun(
       : undefined;
   const params = { ...resolved, ...(await putFiles(wanted, files.place)) };
   const expanded = onlyModules(await expandPipeline(pipeline, params), only);
+  for (const doubt of expanded.origin.doubts) onDoubt?.(doubt);
   if (pipeline.generate !== undefined) checkBeside(expanded, source);
   const { bundles, sources } =
     beside === undefined
@@ -97,7 +103,7 @@ export async function compileRun(
               compileModule(module, { params, standIns }, positions, bundles),
               numbers,
             ),
-            ...foreachField(module, expanded, positions, { params, standIns, named }),
+            ...foreachField(module, expanded, positions, { params, standIns, named, onDoubt }),
           },
           module,
           { params, standIns },

@@ -3,21 +3,35 @@ import { conditionText } from '../core/cell/conditions.ts';
 import { fieldsOfItems } from '../core/cell/foreach-spec.ts';
 import { results } from '../core/cell/need-ends.ts';
 import type { ModuleSpec, RunSpec } from '../core/cell/types.ts';
-import { quote } from './problems.ts';
+import { didYouMean, quote } from './problems.ts';
+import { suggest } from './suggest.ts';
 
 const DOUBTS_MAX = 10;
 const comparedEnd =
   /\bneeds(?:\.[\w*-]+|\[[^\]]*\])\.(?:result|outcome)\s*(?:[=!]=|,)\s*'([^']*)'/g;
 
-/** The first ones, each a line. */
-export function doubtsOf({ modules }: Pick<RunSpec, 'modules'>): string[] {
-  const doubts: string[] = [];
+/** The first ones, each a line. @param told by `compileRun`, of what the run does not show any more. */
+export function doubtsOf(
+  { modules }: Pick<RunSpec, 'modules'>,
+  told: readonly string[] = [],
+): string[] {
+  const doubts = [...new Set(told)];
   for (const module of modules) {
     if (doubts.length >= DOUBTS_MAX) break;
     for (const doubt of doubtsOfModule(module))
       doubts.push(`module ${quote(module.name)}: ${doubt}`);
   }
   return doubts.slice(0, DOUBTS_MAX);
+}
+
+/** Of a key under `exclude` that no combination has. @param names of the lists of the matrix. */
+export function strayExclude(key: string, names: readonly string[]): string {
+  const allowed =
+    names.length === 0
+      ? 'it has no lists, and what `include` adds is never excluded'
+      : `allowed: ${names.join(', ')}`;
+  const near = didYouMean(suggest(key, names));
+  return `\`exclude\` names ${quote(key)}, which is no list of the matrix, so this entry excludes nothing; ${allowed}${near === undefined ? '' : `; ${near}`}`;
 }
 
 function* doubtsOfModule(module: ModuleSpec): Generator<string> {

@@ -6,6 +6,7 @@ import { notedList, type Noted } from '../core/lib/written.ts';
 import { SkeinError } from '../errors.ts';
 import { ENTRIES_PER_RECORD_MAX, NAME_LENGTH_MAX } from '../records/limits.ts';
 import { fileParam } from './check-foreach.ts';
+import { strayExclude } from './doubts.ts';
 import { evaluateOverParams } from './expressions.ts';
 import {
   combinationsOf,
@@ -22,13 +23,15 @@ export interface GivenParams {
   readonly params: Params;
   /** Of these nobody gave any value: others stand for them. */
   readonly standIns: Params;
+  /** Hears of what they make that is valid and hardly meant. */
+  readonly onDoubt?: ((doubt: string) => void) | undefined;
 }
 
 /** @param matrix or the expression that gives all of it. @throws SkeinError PARAM_INVALID */
 export function combinations(
   module: string,
   matrix: Matrix | string,
-  { params, standIns }: GivenParams,
+  { params, standIns, onDoubt }: GivenParams,
 ): ReturnType<typeof notedList> {
   const texts =
     typeof matrix === 'string'
@@ -38,11 +41,17 @@ export function combinations(
     return { values: [{}] };
   try {
     const evaluate = (text: string): Noted => evaluateOverParams(text, params);
-    if (typeof matrix !== 'string')
-      return notedList(combinationsOf(matrix, evaluate, FOREACH_ITEMS_MAX));
-    const given = evaluate(matrix);
-    const whole = typeof given.value === 'string' ? evaluate(`fromJSON(${matrix})`) : given;
-    return notedList(combinationsOfValue(whole, FOREACH_ITEMS_MAX));
+    const parsed = (text: string): Noted => {
+      const given = evaluate(text);
+      return typeof given.value === 'string' ? evaluate(`fromJSON(${text})`) : given;
+    };
+    const made =
+      typeof matrix === 'string'
+        ? combinationsOfValue(parsed(matrix), FOREACH_ITEMS_MAX)
+        : combinationsOf(matrix, evaluate, FOREACH_ITEMS_MAX);
+    for (const doubt of strayExcludes(matrix, parsed))
+      onDoubt?.(`module ${quote(module)}: the matrix that the parameters make: ${doubt}`);
+    return notedList(made);
   } catch (error) {
     throw new SkeinError(
       'PARAM_INVALID',
@@ -51,6 +60,21 @@ export function combinations(
       { cause: error },
     );
   }
+}
+
+/** Of a matrix whose combinations could be made. An `exclude` that stands in the file was looked at there. */
+function strayExcludes(matrix: Matrix | string, parsed: (text: string) => Noted): string[] {
+  const told = (names: readonly string[], exclude: Json = []): string[] =>
+    [...new Set((exclude as readonly object[]).flatMap((entry) => Object.keys(entry)))]
+      .filter((key) => !names.includes(key))
+      .map((key) => strayExclude(key, names));
+  if (typeof matrix === 'string') {
+    const whole = parsed(matrix).value as Readonly<Record<string, Json>>;
+    const { include: _include, exclude, ...lists } = whole;
+    return told(Object.keys(lists), exclude);
+  }
+  const names = matrix.dimensions.map(([name]) => name);
+  return typeof matrix.exclude === 'string' ? told(names, parsed(matrix.exclude).value) : [];
 }
 
 /** A list of maps says in which order their fields were written, so that `test (linux, 22)` does not become `test (22, linux)`. */

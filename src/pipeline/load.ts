@@ -70,10 +70,15 @@ export async function expandPipeline(pipeline: Pipeline, params: Params): Promis
  * With its parts as often as these parameters say. @param standIns stand for those that nobody gave.
  * @throws SkeinError PARAM_INVALID, PIPELINE_INVALID
  */
-export function withParts(pipeline: Pipeline, given: Params, standIns: Params = {}): Pipeline {
+export function withParts(
+  pipeline: Pipeline,
+  given: Params,
+  standIns: Params = {},
+  onDoubt?: (doubt: string) => void,
+): Pipeline {
   if (pipeline.settle === undefined) return pipeline;
   const params = resolveParams(pipeline, given);
-  return pipeline.settle({ params, standIns, left: {}, isOnlySeen: false });
+  return pipeline.settle({ params, standIns, left: {}, isOnlySeen: false, onDoubt });
 }
 
 interface Place {

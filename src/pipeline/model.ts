@@ -184,6 +184,8 @@ export interface Origin {
   readonly text: string;
   /** The text is not all of it: other files belong to it, or only some of its modules are wanted. */
   readonly isPartial: boolean;
+  /** What is valid and hardly meant in its text and in those of its parts, each a line with its place. */
+  readonly doubts: readonly string[];
   readonly sourceSpan: Span;
   /** Place of each module's `run`, `uses` or `call` value. */
   readonly actionSpans: ReadonlyMap<string, Span>;

@@ -230,7 +230,7 @@ function withOwnParams(copy: PartCopy, known: KnownParams, problems: Problems): 
     const params = resolveParams(pipeline, { ...open, ...values });
     return {
       ...copy,
-      pipeline: pipeline.settle({ params, standIns, left, isOnlySeen: known.isOnlySeen }),
+      pipeline: pipeline.settle({ ...known, params, standIns, left }),
     };
   } catch (error) {
     if (!isSkeinError(error)) throw error;

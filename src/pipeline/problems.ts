@@ -40,6 +40,7 @@ export class Problems {
   readonly #file: string;
   readonly #text: string;
   readonly #list: { readonly problem: Problem; readonly span: Span }[] = [];
+  readonly #doubts: string[] = [];
   #dropped = 0;
   #lineStarts: number[] | undefined;
 
@@ -67,6 +68,19 @@ export class Problems {
       problem: { file: this.#file, line, column, message, found, allowed, hint },
       span,
     });
+  }
+
+  /** What is valid and hardly meant, each a line that begins with its place. */
+  get doubts(): readonly string[] {
+    return this.#doubts;
+  }
+
+  /** Notes what is worth a warning. It is no problem, and does not count as one. */
+  doubt(span: Span, message: string): void {
+    if (this.#doubts.length < PROBLEMS_MAX)
+      this.#doubts.push(
+        `${placeOf({ file: this.#file, ...this.position(span.start) })} ${message}`,
+      );
   }
 
   /** Line and column, from 1, of an offset; 0 and 0 when there is no text. */
@@ -97,9 +111,7 @@ export class Problems {
   }
 
   #describe(problem: Problem, span: Span): string {
-    const place =
-      problem.line === 0 ? `${problem.file}:` : `${problem.file}:${problem.line}:${problem.column}`;
-    const lines = [`${place} ${problem.message}`];
+    const lines = [`${placeOf(problem)} ${problem.message}`];
     if (problem.line > 0) lines.push(...this.#excerpt(problem, span));
     if (problem.found !== '') lines.push(`  found: ${problem.found}`);
     if (problem.allowed !== '') lines.push(`  allowed: ${problem.allowed}`);
@@ -125,6 +137,10 @@ export class Problems {
       `${' '.repeat(margin.length)} | ${' '.repeat(caretAt)}${'^'.repeat(width)}`,
     ];
   }
+}
+
+function placeOf({ file, line, column }: Pick<Problem, 'file' | 'line' | 'column'>): string {
+  return line === 0 ? `${file}:` : `${file}:${line}:${column}`;
 }
 
 function lineStartsOf(text: string): number[] {

@@ -1,13 +1,22 @@
 /** Goal: a slip that leaves a pipeline valid, and makes it do something else without a word, is told. */
 import assert from 'node:assert/strict';
+import path from 'node:path';
 import test from 'node:test';
 import { compileRun } from '../../src/pipeline/compile.ts';
 import { doubtsOf } from '../../src/pipeline/doubts.ts';
-import { load } from './helpers.ts';
+import { loadPipeline } from '../../src/pipeline/load.ts';
+import type { Params, Pipeline } from '../../src/pipeline/model.ts';
+import { folderWith, load } from './helpers.ts';
 
-async function doubted(words: string): Promise<string> {
-  const text = `modules: { a: { run: x }, b: { needs: a, run: x, ${words} } }`;
-  return doubtsOf(await compileRun(await load(text))).join('\n');
+async function doubtsIn(pipeline: Pipeline, params: Params = {}): Promise<string> {
+  const told: string[] = [];
+  const spec = await compileRun(pipeline, params, { onDoubt: (doubt) => told.push(doubt) });
+  return doubtsOf(spec, told).join('\n');
+}
+
+async function doubted(words: string, p = ''): Promise<string> {
+  const text = `modules: { a: { run: x }, b: { needs: a, run: x, ${words} } }\nparams: { p: {} }`;
+  return doubtsIn(await load(text), { p });
 }
 
 test('a result that there is not, a retry without attempts, a list that was meant to be a word', async () => {
@@ -20,11 +29,43 @@ test('a result that there is not, a retry without attempts, a list that was mean
   );
 });
 
+test('a key under `exclude` that is no list of the matrix: what, where, and what is allowed', async () => {
+  assert.match(
+    await doubted('strategy: { matrix: { os: [a], node: [1], exclude: [{ os: a, nod: 1 }] } }'),
+    /^\S+:1:111 module `b`: .*`exclude` names `nod`, .* excludes nothing; allowed: os, node; did you mean `node`\?$/,
+  );
+  const given = '"${{ fromJSON(params.p) }}"';
+  for (const [matrix, p] of [
+    ['{ n: [1], include: [{ m: 1 }], exclude: [{ m: 1 }] }', ''],
+    [`{ n: ${given}, exclude: [{ m: 1 }] }`, '[1]'],
+    [`{ n: [1], exclude: ${given} }`, '[{"m": 1}, {"m": 2}]'],
+    [given, '{"n": [1], "exclude": [{"m": 1}]}'],
+  ])
+    assert.match(await doubted(`strategy: { matrix: ${matrix} }`, p), /^.*names `m`.*allowed: n$/);
+  assert.equal(await doubted(`strategy: { matrix: ${given} }`, '[{"n": 1}]'), '');
+});
+
+test('the same in a part, and in the matrix over it, once each', async (t) => {
+  const folder = await folderWith(t, {
+    'part.yaml':
+      'modules: { a: { run: x, strategy: { matrix: { n: [1], exclude: [{ m: 1 }] } } } }',
+    'main.yaml': `
+params: { p: { default: '[{"o": 1}]' } }
+modules:
+  use: { uses: ./part.yaml, strategy: { matrix: { k: [1, 2], exclude: "\${{ fromJSON(params.p) }}" } } }`,
+  });
+  assert.match(
+    await doubtsIn(await loadPipeline(path.join(folder, 'main.yaml'))),
+    /^module `use`.*`o`.*\n\S*part\.yaml:1:\d+ module `a`.*`m`.*$/,
+  );
+});
+
 test('what is meant is left in peace', async () => {
   for (const words of [
     `if: "needs.a.result != 'Failure' && needs.a.outputs.result == 'green'"`,
     `if: "join(needs.*.result, ' ') == 'success'"`,
     'retry: { attempts: 2, only: [75] }',
+    'strategy: { matrix: { n: [1, 2], exclude: [{ n: 1 }], include: [{ m: 1 }] } }',
   ])
     assert.equal(await doubted(words), '');
 });
