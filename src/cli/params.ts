@@ -18,7 +18,7 @@ export interface ParamFlags {
 export function onlyOption(): Option {
   return new Option(
     '--only <module>',
-    'this module and what it needs, and no others; repeatable',
+    'this module or item and what it needs, and no others; repeatable',
   ).argParser(collect);
 }
 

@@ -203,7 +203,7 @@ async function compileSource(
   given: Readonly<Record<string, Json>>,
   options: CompileOptions,
 ): Promise<RunSpec> {
-  const [{ loadPipeline }, { compileRun }, { onlyModules }, { withOrigin }, { doubtsOf }] =
+  const [{ loadPipeline }, { compileRun }, { keptPipeline }, { withOrigin }, { doubtsOf }] =
     await Promise.all([
       import('../pipeline/load.ts'),
       import('../pipeline/compile.ts'),
@@ -223,9 +223,8 @@ async function compileSource(
   const onDoubt = (doubt: string): void => void told.push(doubt);
   const spec = await compileRun(pipeline, given, { ...options, directory: io.cwd, onDoubt });
   for (const doubt of doubtsOf(spec, told)) line(io.stderr, `warning: ${doubt}`);
-  return options.isOnlySeen === true
-    ? spec
-    : withOrigin(spec, onlyModules(pipeline, options.only ?? []), given, options.place);
+  const kept = options.isOnlySeen === true ? undefined : keptPipeline(pipeline, options.only ?? []);
+  return kept === undefined ? spec : withOrigin(spec, kept, given, options.place);
 }
 
 /** For which other run this one waits, in words, or ''. */

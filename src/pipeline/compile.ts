@@ -14,7 +14,8 @@ import { compileCondition } from './condition.ts';
 import type { Beside } from './origin.ts';
 import { BUNDLES_MAX } from './limits.ts';
 import { expandPipeline, withParts } from './load.ts';
-import { onlyModules } from './only.ts';
+import { onlyModules, wantedItems } from './only.ts';
+import { withOnlyItems } from './only-items.ts';
 import { withOpenWords } from './open-words.ts';
 import { requiresOfItems } from './item-requires.ts';
 import { combinations, sourceOfParams, withFields, type GivenParams } from './lists.ts';
@@ -43,7 +44,7 @@ export interface CompileOptions extends FileOptions {
   readonly isOnlySeen?: boolean;
   /** What lies beside the pipeline, as an earlier run has it. @default it is looked for in the folder of the pipeline */
   readonly beside?: Beside;
-  /** Names of modules that are executed, with all that they need. @default all */
+  /** Names of modules, or of their items, that are executed, with all that they need. @default all */
   readonly only?: readonly string[];
   /** Hears of what is valid and hardly meant, and cannot be seen in the run; perhaps twice. @default nobody */
   readonly onDoubt?: (doubt: string) => void;
@@ -89,27 +90,21 @@ export async function compileRun(
         }
       : takenFrom(beside, expanded);
   const named = await namesOfLists(expanded, wanted, files.place);
+  const items = wantedItems(expanded, only);
   const numbers = writtenNumbers(pipeline.params, given);
   const positions = new Map(expanded.modules.map(({ name }, position) => [name, position]));
   return {
     name: expanded.name,
     params: { ...params, ...sources },
     env: withWrittenNumbers(expanded.env, numbers),
-    modules: expanded.modules.map((module) =>
-      requiringOwnTools(
-        withOpenWords(
-          {
-            ...withNumbers(
-              compileModule(module, { params, standIns }, positions, bundles),
-              numbers,
-            ),
-            ...foreachField(module, expanded, positions, { params, standIns, named, onDoubt }),
-          },
-          module,
-          { params, standIns },
-        ),
-      ),
-    ),
+    modules: expanded.modules.map((module) => {
+      const plain = {
+        ...withNumbers(compileModule(module, { params, standIns }, positions, bundles), numbers),
+        ...foreachField(module, expanded, positions, { params, standIns, named, onDoubt }),
+      };
+      const settled = withOpenWords(plain, module, { params, standIns });
+      return requiringOwnTools(withOnlyItems(settled, module, items.get(module.name), standIns));
+    }),
     bundles: Object.fromEntries(
       Array.from(bundles.values(), ({ name, carried }) => [name, carried]),
     ),

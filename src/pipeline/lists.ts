@@ -14,7 +14,7 @@ import {
   MatrixProblem,
   type Matrix,
 } from '../core/lib/matrix.ts';
-import type { Params, Pipeline } from './model.ts';
+import type { Params, Pipeline, PipelineForeach } from './model.ts';
 import { isFileType } from './param-files.ts';
 import { quote } from './problems.ts';
 import { readsAny } from './stand-ins.ts';
@@ -33,12 +33,7 @@ export function combinations(
   matrix: Matrix | string,
   { params, standIns, onDoubt }: GivenParams,
 ): ReturnType<typeof notedList> {
-  const texts =
-    typeof matrix === 'string'
-      ? [matrix]
-      : [...matrix.dimensions.map(([, list]) => list), matrix.include, matrix.exclude];
-  if (texts.some((text) => typeof text === 'string' && readsAny(text, standIns)))
-    return { values: [{}] };
+  if (readsStandIns(matrix, standIns)) return { values: [{}] };
   try {
     const evaluate = (text: string): Noted => evaluateOverParams(text, params);
     const parsed = (text: string): Noted => {
@@ -60,6 +55,20 @@ export function combinations(
       { cause: error },
     );
   }
+}
+
+/** The list is made of a parameter that nobody gave, so that one item stands for all. */
+export function isStoodFor({ source }: PipelineForeach, standIns: Params): boolean {
+  if (source.type === 'matrix') return readsStandIns(source.matrix, standIns);
+  return source.type === 'expression' && readsAny(source.text, standIns);
+}
+
+function readsStandIns(matrix: Matrix | string, standIns: Params): boolean {
+  const texts =
+    typeof matrix === 'string'
+      ? [matrix]
+      : [...matrix.dimensions.map(([, list]) => list), matrix.include, matrix.exclude];
+  return texts.some((text) => typeof text === 'string' && readsAny(text, standIns));
 }
 
 /** Of a matrix whose combinations could be made. An `exclude` that stands in the file was looked at there. */

@@ -148,12 +148,3 @@ test('a whole matrix may be a parameter, or what a module leaves', async () => {
   assert.deepEqual(made('{"db": "a"}'), ['the matrix in output matrix of plan has no list for db']);
   assert.match(made('db=a')[0]!, /not JSON/);
 });
-
-test('`--only` says what to do when it is given a combination', async () => {
-  const pipeline = await load('modules: { test: { strategy: { matrix: { n: [1] } }, run: x } }');
-  const { message } = await failure(
-    compileRun(pipeline, {}, { only: ['test (1)'] }),
-    'OPTION_INVALID',
-  );
-  assert.match(message, /is an item/);
-});
