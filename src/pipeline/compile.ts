@@ -18,7 +18,7 @@ import { onlyModules, wantedItems } from './only.ts';
 import { withOnlyItems } from './only-items.ts';
 import { withOpenWords } from './open-words.ts';
 import { requiresOfItems } from './item-requires.ts';
-import { combinations, sourceOfParams, withFields, type GivenParams } from './lists.ts';
+import { combinations, isStoodFor, sourceOfParams, withFields, type GivenParams } from './lists.ts';
 import type { Pipeline, PipelineForeach, PipelineInput, PipelineModule } from './model.ts';
 import { withWrittenNumbers, writtenNumbers } from './number-params.ts';
 import { requiringOwnTools } from './own-tools.ts';
@@ -260,7 +260,8 @@ function foreachField(
   if (foreach === null) return {};
   const { failFast, parallelMax, requires: written } = foreach;
   const source = withFields(foreachSource(name, foreach, pipeline, positions, given));
-  if (written === null || source.type !== 'list')
+  // An item that stands for all has no fields to make `requires` of.
+  if (written === null || source.type !== 'list' || isStoodFor(foreach, given.standIns))
     return { foreach: { source, failFast, parallelMax } };
   const items = source.values.map((value, at) => ({
     value,

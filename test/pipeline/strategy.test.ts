@@ -148,3 +148,18 @@ test('a whole matrix may be a parameter, or what a module leaves', async () => {
   assert.deepEqual(made('{"db": "a"}'), ['the matrix in output matrix of plan has no list for db']);
   assert.match(made('db=a')[0]!, /not JSON/);
 });
+
+test('a file can be looked at without the parameter that its matrix and its `requires` are made of', async () => {
+  const pipeline = await load(`
+params: { systems: {} }
+modules:
+  test:
+    strategy: { matrix: { os: "\${{ fromJSON(params.systems) }}" } }
+    requires: { os: "\${{ matrix.os }}" }
+    run: x`);
+  await compileRun(pipeline, {}, { isOnlySeen: true });
+  await failure(
+    compileRun(pipeline, { systems: '["plan9"]' }, { isOnlySeen: true }),
+    'PIPELINE_INVALID',
+  );
+});
