@@ -1,5 +1,5 @@
 /** From a checked pipeline and parameters to the run that a node accepts. */
-import { readdir, stat } from 'node:fs/promises';
+import { stat } from 'node:fs/promises';
 import path from 'node:path';
 import type { ForeachSource } from '../core/cell/foreach-spec.ts';
 import { SOURCE_VARIABLE, sourceParam } from '../core/cell/source.ts';
@@ -14,6 +14,7 @@ import { compileCondition } from './condition.ts';
 import type { Beside } from './origin.ts';
 import { BUNDLES_MAX } from './limits.ts';
 import { expandPipeline, withParts } from './load.ts';
+import { nearFile } from './near-file.ts';
 import { onlyModules, wantedItems } from './only.ts';
 import { withOnlyItems } from './only-items.ts';
 import { withOpenWords } from './open-words.ts';
@@ -385,7 +386,7 @@ async function bundleFiles({ modules, origin }: Pipeline): Promise<Map<string, B
       if (!(await isFile(file))) {
         missing.add(file);
         report(`there is no file ${quote(action.file)}`, {
-          hint: await nearFile(file, action.file),
+          hint: await nearFile(file, action.file, /\.[cm]?[jt]s$/),
         });
         continue;
       }
@@ -414,15 +415,4 @@ function isFile(file: string): Promise<boolean> {
     (found) => found.isFile(),
     () => false,
   );
-}
-
-async function nearFile(file: string, written: string): Promise<string | undefined> {
-  const names = await readdir(path.dirname(file)).catch(() => [] as string[]);
-  const near = suggest(
-    path.basename(file),
-    names.filter((name) => /\.[cm]?[jt]s$/.test(name)),
-  );
-  return near === undefined
-    ? undefined
-    : didYouMean(`${written.slice(0, written.lastIndexOf('/') + 1)}${near}`);
 }

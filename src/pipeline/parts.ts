@@ -4,6 +4,7 @@ import path from 'node:path';
 import type { CommonSource } from './check-source.ts';
 import type { InputMap, InputNode } from './input.ts';
 import type { Pipeline } from './model.ts';
+import { nearFile } from './near-file.ts';
 import { quote, type Problems, type Span } from './problems.ts';
 
 /** By path as written. */
@@ -45,7 +46,9 @@ export async function loadParts(
       continue;
     }
     if (!(await isFile(file))) {
-      problems.add(span, `\`uses\`: there is no file ${quote(text)}`);
+      problems.add(span, `\`uses\`: there is no file ${quote(text)}`, {
+        hint: await nearFile(file, text, /\.(?:ya?ml|json)$/),
+      });
       continue;
     }
     parts.set(text, await read(file, [...within, file], common));

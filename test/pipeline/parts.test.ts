@@ -218,3 +218,15 @@ modules:
     [true, false],
   );
 });
+
+test('a slip in the name of a part is answered with the file that is there', async (t) => {
+  const folder = await folderWith(t, {
+    'main.yaml': 'modules: { a: { uses: ./ci/build.yml } }',
+    'ci/build.yaml': 'modules: { a: { run: x } }',
+  });
+  const { message } = await failure(
+    loadPipeline(path.join(folder, 'main.yaml')),
+    'PIPELINE_INVALID',
+  );
+  assert.match(message, /did you mean `\.\/ci\/build\.yaml`\?/);
+});
