@@ -422,3 +422,13 @@ jobs:
   assert.match(yaml, /fail-fast: "\$\{\{ params\.strict \}\}"/);
   assert.doesNotMatch(JSON.stringify(notes), /matrix|fail-fast|continue-on-error/);
 });
+
+test('an input that is required and has a default is nothing to be told of', async (t) => {
+  const { notes } = await importWritten(
+    t,
+    `on: { workflow_dispatch: { inputs: { level: { required: true, default: 3 } } } }
+jobs: { a: { runs-on: ubuntu-latest, steps: [{ run: make }] } }
+`,
+  );
+  assert.doesNotMatch(JSON.stringify(notes), /`required`/);
+});

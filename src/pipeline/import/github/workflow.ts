@@ -175,6 +175,8 @@ class Workflow {
         const type = textAt(value, 'type') ?? 'string';
         const options = at(value, 'options');
         const fallback = at(value, 'default');
+        // Read in any case: what nobody reads is told as something that cannot be said.
+        const isRequired = textAt(value, 'required') === 'true';
         draft.set(key, {
           type: type === 'boolean' || type === 'number' ? type : 'string',
           ...(options === undefined ? {} : { enum: textsOf(options) }),
@@ -186,9 +188,7 @@ class Workflow {
                     ? plainOf(fallback)
                     : (textOf(fallback) ?? ''),
               }),
-          ...(fallback === undefined && (isOptional || textAt(value, 'required') !== 'true')
-            ? { required: false }
-            : {}),
+          ...(fallback === undefined && (isOptional || !isRequired) ? { required: false } : {}),
           ...(at(value, 'description') === undefined
             ? {}
             : { description: textAt(value, 'description')! }),
