@@ -1,8 +1,7 @@
 /** Some items of a list, or combinations of a matrix: `skein run FILE --only 'test (linux, 22)'`. */
 import type { ForeachSource } from '../core/cell/foreach-spec.ts';
-import { valueName } from '../core/cell/item-names.ts';
+import { distinct, valueName } from '../core/cell/item-names.ts';
 import { ITEM_NAME_LENGTH_MAX } from '../core/cell/limits.ts';
-import { clip } from '../core/cell/mutate.ts';
 import type { Json, ModuleSpec } from '../core/cell/types.ts';
 import { SkeinError } from '../errors.ts';
 import { isStoodFor } from './lists.ts';
@@ -68,16 +67,12 @@ function placesOf(module: string, list: List, names: readonly string[]): number[
   return [...new Set(places)].sort((a, b) => a - b);
 }
 
-/** As a run of all items calls them (`core/cell/item-names.ts`). */
+/** As a run of all items calls them. */
 function titlesOf(module: string, { values, written = values, fields }: List): string[] {
-  const used = new Set<string>();
-  return written.map((value, at) => {
-    const name = valueName(value, ITEM_NAME_LENGTH_MAX, fields);
-    if (name === '') return `${module}[${at}]`;
-    const own = used.has(name) ? `${clip(name, ITEM_NAME_LENGTH_MAX - 6)} #${at}` : name;
-    used.add(own);
-    return `${module} (${own})`;
-  });
+  const names = written.map((value) => valueName(value, ITEM_NAME_LENGTH_MAX, fields));
+  return distinct(names).map((name, at) =>
+    name === '' ? `${module}[${at}]` : `${module} (${name})`,
+  );
 }
 
 /** Nodes count the items that they get, but who picks a shard by its index means the place in the whole list. */

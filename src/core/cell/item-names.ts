@@ -96,7 +96,7 @@ function namesOf(run: RunRecord, foreach: ForeachSpec): readonly string[] {
 }
 
 /** Who comes later under the same name gets its number, so that people can tell and name each. */
-function distinct(names: readonly string[]): readonly string[] {
+export function distinct(names: readonly string[]): readonly string[] {
   const used = new Set<string>();
   return names.map((name, at) => {
     const own =

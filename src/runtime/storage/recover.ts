@@ -14,14 +14,14 @@ import { isSkeinError } from '../../errors.ts';
 import type { Entry, HardState, SnapshotMeta } from '../../core/raft/types.ts';
 import type { LogPosition } from './frame.ts';
 import {
+  IDENTITY_FILE,
   listStorage,
+  TEMPORARY_SUFFIX,
   segmentFile,
   snapshotFile,
   type DiskReader,
   type SegmentFile,
   type SnapshotFile,
-  IDENTITY_FILE,
-  TEMPORARY_SUFFIX,
 } from './names.ts';
 import { LogReplay } from './replay.ts';
 import { scanSegment, type Expected, type SegmentScan } from './scan.ts';
