@@ -1,4 +1,5 @@
 /** Some items of a list, or combinations of a matrix: `skein run FILE --only 'test (linux, 22)'`. */
+import { seesItsPlace } from '../core/cell/cache.ts';
 import type { ForeachSource } from '../core/cell/foreach-spec.ts';
 import { distinct, valueName } from '../core/cell/item-names.ts';
 import { ITEM_NAME_LENGTH_MAX } from '../core/cell/limits.ts';
@@ -84,17 +85,24 @@ function withIndexes(
   if (places.every((place, at) => place === at)) return module;
   const { action, env, caches, condition } = module;
   // A field of the item itself comes before its index.
-  const isOwn = values.some((value) => Object.hasOwn(Object(value) as object, 'index'));
+  const own = values.filter((value) => Object.hasOwn(Object(value) as object, 'index')).length;
   const text = `fromJSON('[${places.join(',')}]')[item.index]`;
-  const rename: Rename = (context, [field]) =>
-    !isOwn && context === 'item' && field?.toLowerCase() === 'index'
-      ? { text, parts: 1 }
-      : undefined;
+  const rename: Rename = (context, [field]) => {
+    if (context !== 'item' || field?.toLowerCase() !== 'index' || own === values.length)
+      return undefined;
+    if (own > 0) throw twoMeanings(module.name);
+    return { text, parts: 1 };
+  };
+  // Its results are found by its command, which then has to stay as it is.
+  const isPlaceless = module.cache === true && !seesItsPlace(module);
   const inText = (template: string): string => renamedTemplate(template, rename);
   const variable = `set -- ${places.join(' ')}; shift "$SKEIN_ITEM_INDEX"; SKEIN_ITEM_INDEX=$1; set --; `;
   return {
     ...module,
-    action: action.type === 'run' ? { ...action, command: variable + action.command } : action,
+    action:
+      action.type === 'run' && !isPlaceless
+        ? { ...action, command: variable + action.command }
+        : action,
     env: Object.fromEntries(Object.entries(env).map(([name, value]) => [name, inText(value)])),
     ...(caches === undefined
       ? {}
@@ -115,6 +123,14 @@ function withIndexes(
           },
         }),
   };
+}
+
+function twoMeanings(module: string): SkeinError {
+  return new SkeinError(
+    'OPTION_INVALID',
+    `--only: ${quote(module)} reads \`item.index\`, and only some of these items have a field of that name`,
+    { hint: 'execute those with the field and those without it in two runs' },
+  );
 }
 
 function notKnown(module: string, name: string, source: ForeachSource): SkeinError {

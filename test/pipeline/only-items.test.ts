@@ -139,3 +139,22 @@ modules: { use: { uses: ./part.yaml, foreach: "\${{ fromJSON(params.p) }}" } }`,
   );
   assert.match(JSON.stringify(data), /there are `use \(7\)`, `use \(8\)`/);
 });
+
+test('a cached command that does not ask for its place is the same work as in a whole run', async () => {
+  const pipeline = await load(`modules:
+  plain: { foreach: [a, b], cache: true, run: 'echo \${{ item }}' }
+  placed: { foreach: [a, b], cache: true, run: 'echo $SKEIN_ITEM_INDEX' }`);
+  const whole = await compileRun(pipeline);
+  const some = await compileRun(pipeline, {}, { only: ['plain (b)', 'placed (b)'] });
+  assert.deepEqual(some.modules[0]!.action, whole.modules[0]!.action);
+  assert.notDeepEqual(some.modules[1]!.action, whole.modules[1]!.action);
+});
+
+test('items of which only some have a field `index` are not chosen together where it is read', async () => {
+  const pipeline = await load(
+    `modules: { t: { foreach: [{ n: 1 }, { index: 9 }, { n: 3 }], run: 'echo \${{ item.index }}' } }`,
+  );
+  await compileRun(pipeline, {}, { only: ['t[1]'] });
+  const both = compileRun(pipeline, {}, { only: ['t[1]', 't[2]'] });
+  assert.match((await failure(both, 'OPTION_INVALID')).message, /only some of these items/);
+});

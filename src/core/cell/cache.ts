@@ -91,7 +91,7 @@ function filesText(spec: RunSpec, { files }: ModuleSpec): string {
 }
 
 /** Whether the place of an item in its list is a part of its work: one that never asks for it may take the result of an equal one that stood elsewhere. */
-function seesItsPlace({ action, env }: ModuleSpec): boolean {
+export function seesItsPlace({ action, env }: ModuleSpec): boolean {
   if (action.type !== 'run') return true;
   return [action.command, ...Object.values(env)].some((text) =>
     /\bitem\b[^}]*\bindex\b|SKEIN_ITEM_INDEX|SKEIN_MODULE/.test(text),
