@@ -1,4 +1,6 @@
 /** Requests: S21, and that what a client was told stays true. */
+import { findRun } from '../../src/core/cell/accessors.ts';
+import { hasGivenWay } from '../../src/core/cell/twins.ts';
 import type { RunId } from '../../src/core/lib/ids.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';
 
@@ -12,7 +14,8 @@ export class RequestChecker implements Checker {
     this.#report = report;
   }
 
-  applied({ node, cell, command, reply, first }: Applied): void {
+  applied({ node, cell, command, reply, first, events }: Applied): void {
+    if (first && command?.type === 'adopt') this.#adopted(node, cell, events);
     if (!first || command?.type !== 'submit' || reply?.type !== 'run') return;
     // S21: one request key, one run.
     const key = `${cell} ${command.requestKey}`;
@@ -32,6 +35,19 @@ export class RequestChecker implements Checker {
         `request ${command.requestKey} is called ${reply.duplicate ? 'a duplicate and is none' : 'new and is a duplicate'}`,
       );
     this.#runs.set(key, reply.runId);
+  }
+
+  /** The key of a run that was cancelled as a twin leads to the run that goes on, when that one comes. */
+  #adopted({ replica }: NodeView, cell: string, events: Applied['events']): void {
+    for (const event of events) {
+      const run = event.type === 'runAdopted' ? replica?.state.runs.get(event.run) : undefined;
+      if (replica === undefined || run === undefined) continue;
+      const key = `${cell} ${run.requestKey}`;
+      const told = this.#runs.get(key);
+      const before = told === undefined ? undefined : findRun(replica.state, told);
+      if (before !== undefined && hasGivenWay(replica.state, before))
+        this.#runs.set(key, replica.state.requests.get(run.requestKey)?.runId ?? before.runId);
+    }
   }
 
   /** A client got its answer. Two cells may each make a run of a request; they are linked when the cells meet (PROTOCOL §5). */

@@ -5,6 +5,7 @@
  */
 import { findRun } from '../../src/core/cell/accessors.ts';
 import type { CellState, RunRecord } from '../../src/core/cell/state.ts';
+import { TWIN_REASON } from '../../src/core/cell/twins.ts';
 import type { Cluster } from '../cluster.ts';
 import { healNodes } from '../core-heal.ts';
 import { isFormed } from '../formation.ts';
@@ -61,7 +62,20 @@ function lookForRuns(cluster: Cluster, state: CellState, workload: Workload): vo
     ids.add(run.runId);
     if (isCancelledByClient(run) && !unwanted.has(run))
       cluster.report('S44', `run ${run.runId} was cancelled in the place of another one`);
+    if (gaveWayToItself(state, run))
+      cluster.report('S44', `all runs of request ${run.requestKey} were cancelled for each other`);
   }
+}
+
+/** Follows the runs for whose sake it was cancelled. */
+function gaveWayToItself(state: CellState, run: RunRecord): boolean {
+  const seen = new Set<RunRecord>();
+  for (let at: RunRecord | undefined = run; at?.reason.startsWith(TWIN_REASON) === true;) {
+    if (seen.has(at)) return true;
+    seen.add(at);
+    at = findRun(state, at.reason.slice(TWIN_REASON.length + 1));
+  }
+  return false;
 }
 
 function isCancelledByClient({ phase, reason }: RunRecord): boolean {

@@ -11,6 +11,7 @@ import { partMeetsStrangers } from '../scenarios/part-meets-strangers.ts';
 import { replacedLongAgo } from '../scenarios/replaced-long-ago.ts';
 import { threeApart } from '../scenarios/three-apart.ts';
 import { twinComesLate } from '../scenarios/twin-comes-late.ts';
+import { twinsMoveOn } from '../scenarios/twins-move-on.ts';
 import { workGoesAlong } from '../scenarios/work-goes-along.ts';
 import { wrongClocksMeet } from '../scenarios/wrong-clocks-meet.ts';
 import { modulesOf } from '../stage.ts';
@@ -49,6 +50,7 @@ export const cellDrills = {
   doneApart,
   partMeetsStrangers,
   twinComesLate,
+  twinsMoveOn,
   threeApart,
   cancelOnTheWay,
   wrongClocksMeet,

@@ -159,6 +159,7 @@ export const hunts: readonly Hunt[] = [
   },
   { mutant: 'fences-not-spread', invariants: ['S17'], drill: 'threeApart', seed: '1' },
   { mutant: 'twins-forgotten', invariants: ['S44'], drill: 'twinComesLate', seed: '1' },
+  { mutant: 'twins-end-each-other', invariants: ['L2'], drill: 'twinsMoveOn', seed: '1' },
   { mutant: 'effects-not-taken', invariants: ['S43'], drill: 'doneApart', seed: '1' },
   { mutant: 'foreign-times-kept', invariants: ['L2'], drill: 'wrongClocksMeet', seed: '1' },
   { mutant: 'work-left-behind', invariants: ['S45'], drill: 'workGoesAlong', seed: '1' },

@@ -16,6 +16,7 @@ import { twoApart } from './two-apart.ts';
 import { cableForAMoment } from './cable-for-a-moment.ts';
 import { threeApart } from './three-apart.ts';
 import { twinComesLate } from './twin-comes-late.ts';
+import { twinsMoveOn } from './twins-move-on.ts';
 import { workGoesAlong } from './work-goes-along.ts';
 import { doneApart } from './done-apart.ts';
 import { partMeetsStrangers } from './part-meets-strangers.ts';
@@ -88,6 +89,7 @@ export const scenarios: readonly Scenario[] = [
   doneApart,
   partMeetsStrangers,
   twinComesLate,
+  twinsMoveOn,
   threeApart,
   cancelOnTheWay,
   wrongClocksMeet,

@@ -85,3 +85,9 @@ export function liveFences({ session, fence, hedge }: ModuleRecord): readonly Fe
 export function sessionOf(state: CellState, node: NodeId): SessionRecord | undefined {
   return state.sessions.get(state.sessionOfNode.get(node) ?? 0);
 }
+
+/** Why it was cancelled, also while it still cleans up. */
+export function cancelledFor({ phase, reason, flow }: RunRecord): string | undefined {
+  if (phase === 'cancelled') return reason;
+  return flow?.ending?.cancelled === true ? flow.ending.reason : undefined;
+}

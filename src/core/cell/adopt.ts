@@ -11,7 +11,7 @@ import { specOf } from './accessors.ts';
 import { awaitCarrier, isUnderWay } from './carried-claims.ts';
 import { raiseFences } from './fences.ts';
 import { cancelRun, maybeEndRun, moduleEvent } from './finish.ts';
-import { retire } from './retention.ts';
+import { dropRecord } from './retention.ts';
 import { takeTimes } from './foreign-times.ts';
 import {
   eventPosition,
@@ -41,7 +41,15 @@ import {
 import { insertRun, readForeignRun, readPause } from './restore.ts';
 import { absentNodes, setRival } from './rivals.ts';
 import { isFinal, isRunFinal, type CellState, type Pause, type RunRecord } from './state.ts';
-import { isForgottenTwin, isTwinKey, rememberTwins, TWIN_REASON, twinKey } from './twins.ts';
+import {
+  hasGivenWay,
+  isForgottenTwin,
+  isPreferred,
+  isTwinKey,
+  rememberTwins,
+  TWIN_REASON,
+  twinKey,
+} from './twins.ts';
 import type { CellEvent, Command } from './types.ts';
 import { unite } from './unite.ts';
 
@@ -254,7 +262,11 @@ function takeHousehold(
     isTwinKey(state, key) ? 'twins' : 'keys',
   );
   rememberForeignKeys(state, keys, requestHorizon);
-  rememberTwins(state, twins);
+  // A cell of level 3 took such a key for that of a run, and may have gone on with it.
+  rememberTwins(
+    state,
+    twins.filter(({ isKept }) => !isKept),
+  );
   for (const [node, name] of nodeNames)
     if (!state.nodeNames.has(node)) state.nodeNames.set(node, name);
   for (const node of drained) state.drained.add(node);
@@ -269,10 +281,13 @@ function isUnknown({ cellId, kin }: CellState, cell: CellId): boolean {
 function endForgotten(state: CellState, request: ForeignRequest, events: CellEvent[]): void {
   const own = state.runs.get(numberOf(state, request) ?? 0);
   if (own === undefined || isRunFinal(own.phase)) return;
-  const key = isTwinKey(state, request.key) ? twinKey(own.requestKey, request) : own.requestKey;
-  if (key !== request.key) return;
+  const isTwin = isTwinKey(state, request.key);
+  if (request.key !== (isTwin ? twinKey(own.requestKey, request) : own.requestKey)) return;
   if (own.modules.every((module) => isFinal(module.phase) || !specOf(module).effectful)) return;
-  endNow(state, own, 'it ended where the rest of the cluster was, and was removed there', events);
+  if (!isTwin)
+    endNow(state, own, 'it ended where the rest of the cluster was, and was removed there', events);
+  else if (!isPreferred(state, own))
+    endNow(state, own, `${TWIN_REASON} where the rest of the cluster was`, events);
 }
 
 /** Without cleaning up. */
@@ -302,8 +317,7 @@ function takeRun(
     const all = [...homesOf(state, known), ...homes];
     const each = all.filter((one, at) => all.findIndex((other) => isSameHome(one, other)) === at);
     if (own.phase === 'failed' && run.phase === 'succeeded') {
-      // Not forgotten: another record takes its place.
-      retire(state, [known], []);
+      dropRecord(state, own);
       insert(state, each, run, events);
     } else {
       if (each.length > 1) setHomes(state, known, each);
@@ -364,11 +378,12 @@ function insert(
   run: RunRecord,
   events: CellEvent[],
 ): void {
-  const before = answeredRun(state, run.requestKey);
+  const answered = answeredRun(state, run.requestKey);
+  const before = answered !== undefined && hasGivenWay(state, answered) ? undefined : answered;
   setHomes(state, run.number, homes);
   insertRun(state, run);
   raiseFences(state, run);
-  rememberRunOf(state, run);
+  if (before === undefined) rememberRunOf(state, run);
   if (!isRunFinal(run.phase)) goOn(state, run, before, events);
   events.push({ type: 'runAdopted', run: run.number });
 }

@@ -45,6 +45,11 @@ export const cellMutants = [
     breaks: 'A run that was cancelled as a twin and removed goes on in a part that comes late.',
   },
   {
+    name: 'twins-end-each-other',
+    rule: '§7 adopt',
+    breaks: 'A run is cancelled for the sake of its twin, which was cancelled for its sake.',
+  },
+  {
     name: 'fences-not-spread',
     rule: '§7 successor',
     breaks: 'Two parts that go on from the same entry give the same fences.',

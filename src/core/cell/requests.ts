@@ -82,13 +82,12 @@ export function rememberForeignKeys(
   forgetKeys(state);
 }
 
-/** A run that came from elsewhere is what its key has led to. */
+/** A run that came from elsewhere is what its key leads to from now on. */
 export function rememberRunOf(
   state: CellState,
   { requestKey: key, number, submittedAt }: RunRecord,
 ): void {
   const known = state.requests.get(key);
-  if (known !== undefined && known.run !== 0 && state.runs.has(known.run)) return;
   state.requests.set(key, requestEntry(state, { key, run: number, at: known?.at ?? submittedAt }));
   if (known !== undefined) forgetHome(state, known.run, key);
   forgetKeys(state);

@@ -66,13 +66,18 @@ export function removeRun(state: CellState, number: RunNumber): Applied {
 
 function forgetRun(state: CellState, run: RunRecord, asked: boolean): CellEvent {
   const blobs = asked ? [...madeBlobRefs(run)] : [];
+  rememberIfTwin(state, run);
+  dropRecord(state, run);
+  return { type: 'runRetired', run: run.number, runId: run.runId, asked, blobs };
+}
+
+/** Of a finished run; another record of the same run may take its place. */
+export function dropRecord(state: CellState, run: RunRecord): void {
   forgetResultsOf(state, run);
   dropSource(state, run);
   state.finished.delete(run.number);
   state.runs.delete(run.number);
-  rememberIfTwin(state, run);
   forgetHome(state, run.number, run.requestKey);
   state.finishedModules -= run.modules.length;
   state.finishedBytes -= run.valuesBytes + run.tailsLength;
-  return { type: 'runRetired', run: run.number, runId: run.runId, asked, blobs };
 }

@@ -3,7 +3,8 @@
  * one is its *twin*. That a forgotten run has ended, other cells learn by its key (`adopt.ts`), so a twin leaves a key of its own.
  */
 import { mutant } from '../lib/mutants.ts';
-import { homesOf, type Home } from './kin.ts';
+import { cancelledFor } from './accessors.ts';
+import { homesOf, isSameHome, type Home } from './kin.ts';
 import { forgetKeys, requestEntry, type ForeignRequest } from './requests.ts';
 import type { CellState, RunRecord } from './state.ts';
 
@@ -45,4 +46,22 @@ export function isForgottenTwin(
 ): boolean {
   if (state.level < TWINS_LEVEL) return false;
   return homes.some((home) => state.requests.has(twinKey(requestKey, home)));
+}
+
+/** It was cancelled for the sake of another run of its request, so no other one is for its sake. */
+export function hasGivenWay({ level, hooks }: CellState, run: RunRecord): boolean {
+  if (level < TWINS_LEVEL || mutant(hooks, 'twins-end-each-other')) return false;
+  return cancelledFor(run)?.startsWith(TWIN_REASON) === true;
+}
+
+/** Another run of its request has given way to it here. Then it goes on, though it gave way to that one elsewhere. */
+export function isPreferred(state: CellState, { number, requestKey }: RunRecord): boolean {
+  if (state.level < TWINS_LEVEL || state.requests.get(requestKey)?.run !== number) return false;
+  for (const run of state.runs.values())
+    if (run.requestKey === requestKey && hasGivenWay(state, run)) return true;
+  const homes = homesOf(state, number);
+  for (const [key, { home }] of state.requests)
+    if (home !== undefined && key === twinKey(requestKey, home))
+      if (!homes.some((own) => isSameHome(own, home))) return true;
+  return false;
 }

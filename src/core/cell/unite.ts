@@ -5,7 +5,7 @@
 import { jsonText } from '../lib/json-text.ts';
 import type { NodeId } from '../lib/ids.ts';
 import { mutant } from '../lib/mutants.ts';
-import { liveFences, specOf } from './accessors.ts';
+import { cancelledFor, liveFences, specOf } from './accessors.ts';
 import { giveKey } from './cache.ts';
 import { awaitCarrier, isUnderWay } from './carried-claims.ts';
 import { keepHolders } from './copies.ts';
@@ -15,6 +15,7 @@ import { itemsOf, producersOf } from './foreach.ts';
 import { dropClaim, editModule, keepPast, setOutcome } from './mutate.ts';
 import { topologicalOrder } from './needs.ts';
 import { isFinal, isRunFinal, type CellState, type ModuleRecord, type RunRecord } from './state.ts';
+import { hasGivenWay, isPreferred } from './twins.ts';
 import type { CellEvent } from './types.ts';
 
 /** @param other the same run as another cell has it; nothing refers to it. */
@@ -26,19 +27,14 @@ export function unite(
 ): void {
   if (isRunFinal(own.phase)) return sayTwice(state, own, other);
   takeResults(state, own, other, events);
-  const reason = cancelledFor(other);
+  const reason =
+    hasGivenWay(state, other) && isPreferred(state, own) ? undefined : cancelledFor(other);
   // Somebody said so, and nobody has taken it back. A second cancel would end what cleans up.
   if (reason !== undefined && !isRunFinal(own.phase) && cancelledFor(own) === undefined) {
     cancelRun(state, own, reason, events);
     takeResults(state, own, other, events);
   }
   maybeEndRun(state, own, events);
-}
-
-/** Why it was cancelled, also while it still cleans up. */
-function cancelledFor({ phase, reason, flow }: RunRecord): string | undefined {
-  if (phase === 'cancelled') return reason;
-  return flow?.ending?.cancelled === true ? flow.ending.reason : undefined;
 }
 
 function takeResults(

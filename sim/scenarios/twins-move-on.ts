@@ -1,0 +1,36 @@
+/** Two machines have accepted one request and become one cluster, which then moves into a third one with both runs. */
+import { modulesOf } from '../stage.ts';
+import type { Scenario } from './scenario.ts';
+import { demandOneCell } from './two-clusters.ts';
+
+export const twinsMoveOn: Scenario = {
+  name: 'twins-move-on',
+  number: 'near',
+  tells: 'of two runs of one request one goes on, through a second merge, too',
+  proof: { mutants: ['twins-end-each-other'], invariants: ['L2'] },
+  scenery: { nodes: 3, absent: 2, takeover: 'two' },
+  play(scene) {
+    const oldest = scene.newLeader();
+    scene.submit(modulesOf(1, { kind: 'ok', durationMs: 10 }));
+    const [second, third] = scene.others(oldest);
+    const modules = modulesOf(1, { kind: 'ok', durationMs: 30_000 });
+    const key = 'asked twice';
+    for (const node of [second!, third!]) scene.isolate(node);
+    for (const node of [second!, third!]) {
+      scene.boot(node);
+      scene.submit(modules, { key, node: scene.newLeader([node]) });
+      scene.run(1000);
+    }
+    scene.heal(second!, third!);
+    scene.until('the first merge', () => second!.runtime?.cell === third!.runtime?.cell, 20_000);
+    scene.run(2000);
+    scene.healAll();
+    demandOneCell(scene);
+    const phases = (): string[] =>
+      [...(scene.cluster.leader()?.replica?.state.runs.values() ?? [])]
+        .filter(({ requestKey }) => requestKey === key)
+        .map(({ phase }) => phase);
+    const isDoneOnce = (): boolean => phases().sort().join() === 'cancelled,succeeded';
+    scene.demandWithin('L2', 60_000, isDoneOnce, () => `its runs are ${phases().join(' and ')}`);
+  },
+};
