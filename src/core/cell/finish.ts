@@ -21,7 +21,6 @@ import { liveFences, moduleName, specOf } from './accessors.ts';
 import { appendItems, countItems, expansionOf, itemsOf } from './foreach.ts';
 import { leaveGroup, waitsForTurn } from './groups.ts';
 import { ownFailure } from './outcome.ts';
-import { ok } from './reply.ts';
 import { titleInLog } from './item-names.ts';
 import {
   isFinal,
