@@ -49,8 +49,11 @@ export function outputOf(
   generation = 1,
 ): number {
   const hasher = new Hasher().text(ownName(name));
-  for (const need of Object.keys(needs).sort())
-    hasher.text(need).text(jsonText(needs[need]?.['sum'] ?? null));
+  for (const need of Object.keys(needs).sort()) {
+    const sum = needs[need]?.['sum'];
+    // What it only comes `after` gives nothing, and is no part of the key of a cached result.
+    if (sum !== undefined) hasher.text(need).text(jsonText(sum));
+  }
   if (item !== undefined) hasher.text(jsonText(item));
   if (generation > 1) hasher.text(`made again ${generation}`);
   return hasher.digest()[0];
