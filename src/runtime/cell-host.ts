@@ -282,7 +282,8 @@ export class CellHost {
     yield* this.#close(replica);
     const cellId = hex(this.#context.ports.random.bytes(16)) as CellId;
     const recovered = this.#disk.readLog();
-    yield* makeSuccessor(this.#context, this.#disk.openLog(recovered), recovered, self, {
+    const log = this.#disk.openLog(recovered);
+    yield* makeSuccessor(this.#context, log, recovered, self, {
       cellId,
       agreed: raft.commitIndex,
       absent: [...absent],
@@ -290,6 +291,8 @@ export class CellHost {
       level: this.#context.level,
     });
     yield* this.#disk.joinCell(cellId);
+    log.stop();
+    yield* this.#untilQuiet(log);
     if (this.#context.stopped) return;
     this.#task = undefined;
     const names = Array.from(absent, (node) => state.nodeNames.get(node) ?? node.slice(-8));
@@ -310,8 +313,12 @@ export class CellHost {
     this.#replica = undefined;
     this.#sender = undefined;
     this.#receiver = undefined;
-    // A write that is still under way would bring a removed file back to life.
-    while (!replica.quiet) yield* wait((next) => this.#context.after(QUIET_POLL_MS, next));
+    yield* this.#untilQuiet(replica);
+  }
+
+  /** A write that is still under way would bring a removed file back to life, and a removal would be done twice. */
+  *#untilQuiet(log: { readonly quiet: boolean }): Flow {
+    while (!log.quiet) yield* wait((next) => this.#context.after(QUIET_POLL_MS, next));
   }
 
   /** The first word of a leader that wants this node to hold the log has come. */

@@ -68,6 +68,8 @@ export class LogStore {
   /** A frame (or the repair at the start) is under way. */
   #busy = false;
   #busySince: number | undefined;
+  /** Removals of segments that are under way. */
+  #removals = 0;
   /** The last segment may go on behind its last frame: with what there was no room for, or with what was set aside. */
   #ragged = false;
   // The end of the log, as of the last frame that is durable.
@@ -157,8 +159,8 @@ export class LogStore {
 
   /** After `stop`: nothing is on its way to the disk any more. */
   get quiet(): boolean {
-    const lines = [this.oldestUnsyncedSince() !== undefined, this.#snapshots.busy];
-    return lines.filter((busy) => busy).length <= this.#guard.abandoned;
+    const writes = Number(this.oldestUnsyncedSince() !== undefined);
+    return writes + this.#removals + this.#snapshots.underWay <= this.#guard.abandoned;
   }
 
   /** Bytes of entries that wait for the frame under way. */
@@ -355,6 +357,7 @@ export class LogStore {
   #removeSegments(count: number): void {
     const names = this.#segments.slice(0, count).map(({ sequence }) => segmentFile(sequence));
     this.#segments = this.#segments.slice(count);
-    removeFiles(this.#disk, this.#guard, names, () => undefined);
+    this.#removals += 1;
+    removeFiles(this.#disk, this.#guard, names, () => (this.#removals -= 1));
   }
 }

@@ -28,6 +28,7 @@ export class SnapshotStore {
   readonly #guard: DiskGuard;
   readonly #jobs: Job[] = [];
   #busy = false;
+  #removals = 0;
   /** Newest first. */
   #stored: readonly LogPosition[];
 
@@ -37,9 +38,9 @@ export class SnapshotStore {
     this.#stored = stored;
   }
 
-  /** One is being written, or waits for that. */
-  get busy(): boolean {
-    return this.#busy;
+  /** How many things it does side by side: it writes a snapshot, and removes older ones. */
+  get underWay(): number {
+    return Number(this.#busy) + this.#removals;
   }
 
   /** Durable snapshots, newest first. */
@@ -111,7 +112,11 @@ export class SnapshotStore {
       .filter((snapshot) => !kept.includes(snapshot))
       .map(({ index, term }) => snapshotFile(index, term));
     this.#stored = kept;
-    removeFiles(this.#disk, this.#guard, names, done);
+    this.#removals += 1;
+    removeFiles(this.#disk, this.#guard, names, () => {
+      this.#removals -= 1;
+      done();
+    });
   }
 }
 

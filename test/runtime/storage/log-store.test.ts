@@ -125,6 +125,21 @@ test('segments rotate, and each repeats what recovery needs', () => {
   sameEntries(entries, commands(91, 10));
 });
 
+test('a log is not quiet while it removes files, which its successor would remove, too', () => {
+  const node = new LogNode({ segmentBytes: 300 });
+  for (let i = 1; i <= 50; i++) node.persist({ entries: [command(i)] });
+  node.save(meta(10));
+  node.save(meta(20));
+  const quiet: boolean[] = [];
+  node.log.saveSnapshot(meta(40), stateAt(40), () => quiet.push(node.log.quiet));
+  node.run();
+  quiet.push(node.log.quiet);
+  node.log.dropBefore(40);
+  quiet.push(node.log.quiet);
+  node.run();
+  assert.deepEqual([...quiet, node.log.quiet], [false, true, false, true]);
+});
+
 test('dropBefore keeps what no stored snapshot covers, whatever it is asked', () => {
   const node = new LogNode({ segmentBytes: 300 });
   for (let i = 1; i <= 50; i++) node.persist({ entries: [command(i)] });
