@@ -32,8 +32,6 @@ export const view = z.strictObject({
   type: z.literal('run'),
   phase: z.enum(['queued', 'running', 'paused', 'succeeded', 'failed', 'cancelled']),
   modules: z.array(z.string()),
-  /** It was cancelled since another part of the cluster had made a run of the same request. */
-  twin: z.literal(true).exactOptional(),
 });
 
 export const reply = z.discriminatedUnion('type', [

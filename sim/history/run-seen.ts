@@ -1,12 +1,10 @@
 /** What a view of a run says that must never be taken back. */
-import { TWIN_REASON } from '../../src/core/cell/twins.ts';
 import { Hasher } from '../../src/core/lib/hash.ts';
 import type { RunSeen } from './events.ts';
 
 /** The part of a run's view, over HTTP or in the process, that the specification speaks of. */
 export interface RunShown {
   readonly phase: RunSeen['phase'];
-  readonly reason?: string;
   readonly moduleList: readonly {
     readonly phase: string;
     readonly fence: number;
@@ -15,9 +13,8 @@ export interface RunShown {
   }[];
 }
 
-export function runSeen({ phase, reason = '', moduleList }: RunShown): RunSeen {
-  const twin = reason.startsWith(TWIN_REASON) ? ({ twin: true } as const) : {};
-  return { type: 'run', phase, modules: moduleList.map(moduleResult), ...twin };
+export function runSeen({ phase, moduleList }: RunShown): RunSeen {
+  return { type: 'run', phase, modules: moduleList.map(moduleResult) };
 }
 
 /** In later generations `#` and which one before it. '' while open, else phase, fence of the execution that counts, and a hash of its values unless they are (or were) left out. */

@@ -7,7 +7,7 @@ import type { RunId, RunNumber } from '../../src/core/lib/ids.ts';
 import type { SkeinError } from '../../src/errors.ts';
 import type { NodeRuntime } from '../../src/runtime/node-runtime.ts';
 import type { SimNode } from '../sim-node.ts';
-import type { Call } from './events.ts';
+import type { Call, Reply } from './events.ts';
 import type { Pending, Recorder } from './recorder.ts';
 import { runSeen, type RunShown } from './run-seen.ts';
 
@@ -77,8 +77,7 @@ export class SimClient {
       runtime.cancelRun(run, CANCEL_REASON, (error) => {
         if (error === undefined) pending.returned({ type: 'cancelled' });
         else if (error.code === 'RUN_FINAL') pending.returned({ type: 'final' });
-        else if (error.code === 'RUN_NOT_FOUND' && !isForeign(runtime, pending.call))
-          pending.returned({ type: 'unknownRun' });
+        else if (error.code === 'RUN_NOT_FOUND') pending.returned({ type: 'unknownRun' });
         else pending.lost(error.code);
         told(error);
       });
@@ -92,7 +91,7 @@ export class SimClient {
       node,
       { type: 'read', run: runId, consistency, session: sessionOf(node) },
       (runtime, pending) => {
-        runtime.read('run', runId, consistency === 'strong', readInto(runtime, pending));
+        runtime.read('run', runId, consistency === 'strong', readInto(pending));
       },
     );
   }
@@ -111,9 +110,7 @@ export class SimClient {
         if (event === undefined) return;
         end();
         ended();
-        pending.returned(
-          runSeen({ phase: event.phase as RunPhase, reason: event.note, moduleList: [] }),
-        );
+        pending.returned({ type: 'run', phase: event.phase as RunPhase, modules: [] });
       });
     });
   }
@@ -125,7 +122,11 @@ export class SimClient {
   ): boolean {
     if (incarnation === undefined) return false;
     const pending = this.#recorder.invoke(this.name, call);
-    incarnation.process.run(() => ask(incarnation.runtime, pending));
+    const { process, runtime } = incarnation;
+    // Each cell has an order of its own, and from the first word of a merge two of them answer for one run.
+    const returned = (reply: Reply): void =>
+      isForeign(runtime, call) ? pending.lost('told by another cell') : pending.returned(reply);
+    process.run(() => ask(runtime, { ...pending, returned }));
     return true;
   }
 }
@@ -149,11 +150,10 @@ function sessionOf(node: SimNode): string {
   return `${node.name}.${node.boot}`;
 }
 
-function readInto(runtime: NodeRuntime, pending: Pending): Told<Json> {
+function readInto(pending: Pending): Told<Json> {
   return (error, value) => {
     if (value !== undefined) pending.returned(runSeen(value as unknown as RunShown));
-    else if (error?.code === 'RUN_NOT_FOUND' && !isForeign(runtime, pending.call))
-      pending.returned({ type: 'unknownRun' });
+    else if (error?.code === 'RUN_NOT_FOUND') pending.returned({ type: 'unknownRun' });
     else pending.lost(codeOf(error));
   };
 }
