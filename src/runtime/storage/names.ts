@@ -66,10 +66,11 @@ export function listStorage(disk: DiskReader): StorageFiles {
   return { segments, snapshots, temporary };
 }
 
+/** Of the log. What is left of an identity is not: the next one is written over it, perhaps while the log is repaired. */
 function isTemporary(file: string): boolean {
   if (!file.endsWith(TEMPORARY_SUFFIX)) return false;
   const name = file.slice(0, -TEMPORARY_SUFFIX.length);
-  return name === IDENTITY_FILE || SNAPSHOT.test(name) || SEGMENT.test(name);
+  return SNAPSHOT.test(name) || SEGMENT.test(name);
 }
 
 function hex(value: number): string {

@@ -14,9 +14,7 @@ import { isSkeinError } from '../../errors.ts';
 import type { Entry, HardState, SnapshotMeta } from '../../core/raft/types.ts';
 import type { LogPosition } from './frame.ts';
 import {
-  IDENTITY_FILE,
   listStorage,
-  TEMPORARY_SUFFIX,
   segmentFile,
   snapshotFile,
   type DiskReader,
@@ -101,9 +99,7 @@ export function recoverLog(disk: DiskReader): Recovered {
     .slice(0, files.segments.length - run.length)
     .map(({ file }) => file);
   const repairs: Repair[] = [...log.repairs];
-  // An identity that was lost is written under that name while the log is repaired.
-  const temporary = files.temporary.filter((file) => file !== IDENTITY_FILE + TEMPORARY_SUFFIX);
-  for (const file of [...temporary, ...unneeded, ...skipped])
+  for (const file of [...files.temporary, ...unneeded, ...skipped])
     repairs.push({ type: 'remove', file });
   return {
     hard: reset === undefined ? log.replay.hard : raised(log.replay.hard, reset),
