@@ -400,7 +400,7 @@ function goOn(
   for (const module of run.modules)
     if (!isFinal(module.phase) && module.waitingOn === 0) events.push(moduleEvent(state, module));
   // Its client asked here, too, when nobody answered there.
-  if (before !== undefined && before !== run && before.phase !== 'failed')
+  if (before !== undefined && before.phase !== 'failed')
     endNow(state, run, `${TWIN_REASON} ${before.shortId}`, events);
   else maybeEndRun(state, run, events);
 }
