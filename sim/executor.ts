@@ -102,7 +102,6 @@ export class SimExecutor implements Executor {
       runId,
       module,
       name: spec.name,
-      item: execution.item?.index,
       fence,
       generation,
       attempt,

@@ -13,9 +13,8 @@ export interface ExecutionRecord {
   readonly node: NodeId;
   readonly runId: RunId;
   readonly module: number;
+  /** Of an item with its place in the list: `m1[2]`. */
   readonly name: string;
-  /** Place in its list, of an item. */
-  readonly item?: number | undefined;
   readonly fence: Fence;
   readonly generation: number;
   readonly attempt: number;
@@ -31,7 +30,7 @@ export interface ExecutionRecord {
 }
 
 /** What is executed. */
-type Work = Pick<ExecutionRecord, 'runId' | 'module' | 'name' | 'item'>;
+type Work = Pick<ExecutionRecord, 'runId' | 'name'>;
 
 export class Ledger {
   readonly #byFence = new Map<string, ExecutionRecord[]>();
@@ -96,7 +95,7 @@ export class Ledger {
     this.started += 1;
     if (again) this.repeated += 1;
     this.#seen.add(module);
-    const key = this.#fenceKey(record.runId, record.module, record.fence);
+    const key = this.#fenceKey(record.runId, record.fence);
     const same = this.#byFence.get(key);
     if (same === undefined) this.#byFence.set(key, [opened]);
     else same.push(opened);
@@ -143,17 +142,17 @@ export class Ledger {
   }
 
   /** Executions under this fence; more than one would be a bug of the worker side. */
-  under(runId: RunId, module: number, fence: Fence): readonly ExecutionRecord[] {
-    return this.#byFence.get(this.#fenceKey(runId, module, fence)) ?? [];
+  under(runId: RunId, fence: Fence): readonly ExecutionRecord[] {
+    return this.#byFence.get(this.#fenceKey(runId, fence)) ?? [];
   }
 
-  /** Two parts of a cluster may have numbered the items of a run in another order. */
-  #workKey({ runId, module, name, item }: Work): string {
-    return `${this.#names.get(runId) ?? runId}/${item === undefined ? module : `${name}[${item}]`}`;
+  /** By name: two parts of a cluster may have numbered the items of a run in another order. */
+  #workKey({ runId, name }: Work): string {
+    return `${this.#names.get(runId) ?? runId}/${name}`;
   }
 
-  #fenceKey(runId: RunId, module: number, fence: Fence): string {
-    return `${this.#names.get(runId) ?? runId}/${module}/${fence}`;
+  #fenceKey(runId: RunId, fence: Fence): string {
+    return `${this.#names.get(runId) ?? runId}/${fence}`;
   }
 
   /** Keys of two clusters that never were one have nothing to do with each other; the cell is the end of a run's id. */

@@ -3,7 +3,7 @@
  * give it away. S43: an effectful module is not begun again whose success a cell has recorded that waited for no other.
  */
 import { hasRivals } from '../../src/core/cell/abroad.ts';
-import { specOf } from '../../src/core/cell/accessors.ts';
+import { moduleName, specOf } from '../../src/core/cell/accessors.ts';
 import { homesOf } from '../../src/core/cell/kin.ts';
 import { isExclusive } from '../../src/core/cell/policy.ts';
 import { runIdOf } from '../../src/core/cell/run-id.ts';
@@ -53,12 +53,7 @@ export class ApartChecker implements Checker {
       this.#learnName(state, module.run);
       // What a node had finished when it was cut off, the others take for lost with it.
       if (event.phase === 'succeeded' && !hasRivals(state))
-        this.#ledger.succeeded({
-          runId: event.runId,
-          module: module.index,
-          name: specOf(module).name,
-          item: module.item === -1 ? undefined : module.item,
-        });
+        this.#ledger.succeeded({ runId: event.runId, name: moduleName(module) });
       if (event.phase === 'claimed' && command?.type === 'claimBatch')
         this.#claimed(state, module, event.fence);
     }

@@ -1,7 +1,12 @@
 /** Claims and results: S16 to S20 and S22, followed through the events of entries that are applied for the first time. */
 import { hasConditions, isMet } from '../../src/core/cell/conditions.ts';
-import { specOf } from '../../src/core/cell/accessors.ts';
-import { isFinal, isRunFinal, type RunRecord } from '../../src/core/cell/state.ts';
+import { moduleName, specOf } from '../../src/core/cell/accessors.ts';
+import {
+  isFinal,
+  isRunFinal,
+  type ModuleRecord,
+  type RunRecord,
+} from '../../src/core/cell/state.ts';
 import type {
   CellEvent,
   Command,
@@ -402,7 +407,9 @@ export class ClaimChecker implements Checker {
       return;
     }
     // And somebody did execute it, under this fence.
-    const executions = this.#ledger.under(event.runId, event.module, event.fence);
+    const executions = this.#ledger
+      .under(event.runId, event.fence)
+      .filter((one) => one.name === moduleName(module));
     if (!executions.some(({ end, ok }) => end === 'finished' && ok))
       this.#report(
         'S18',
@@ -432,9 +439,10 @@ export class ClaimChecker implements Checker {
         ? [module]
         : Array.from({ length: expansion.count }, (_, at) => expansion.first + at);
     const { modules } = this.#specs.get(`${cell} ${run.number}`) ?? run.spec;
-    return hasConditions(modules)
-      ? all.filter((each) => run.modules[each]!.phase === 'succeeded')
-      : all;
+    // One whose files are being made again has given its values to those that are under way.
+    const hasGiven = ({ phase, generation }: ModuleRecord): boolean =>
+      phase === 'succeeded' || (generation > 1 && !isFinal(phase));
+    return hasConditions(modules) ? all.filter((each) => hasGiven(run.modules[each]!)) : all;
   }
 
   /** What a module sees of a need: of one with `foreach` the list of what its items put out, and not the list that it is itself an item of. */

@@ -94,7 +94,7 @@ export class GroupChecker implements Checker {
         this.#report('S41', `${name} is claimed while ${otherId} of group ${group} is under way`);
     for (const [fence, one] of told) {
       if (one.run === number || one.group !== run.group) continue;
-      const records = this.#ledger.under(one.runId, one.module, fence);
+      const records = this.#ledger.under(one.runId, fence);
       if (records.some(({ end }) => end === 'running'))
         this.#report(
           'S41',
