@@ -178,6 +178,14 @@ export class Copies {
     }
   }
 
+  /** The log has taken these changes. Until then it named a node that had lost its copy, and the files seemed to be safe. */
+  holdersChanged(items: readonly HolderItem[]): void {
+    for (const { run, module, on } of this.#stopped ? [] : items) {
+      const record = on ? undefined : moduleAt(this.#init.state(), run, module);
+      if (record !== undefined) this.#consider(record);
+    }
+  }
+
   /** A run was submitted. It may have brought files, and may reuse results of earlier runs. */
   submitted(run: RunNumber): void {
     const state = this.#init.state();

@@ -102,7 +102,10 @@ export class Leader {
       context,
       requests: hooks.requests,
       state: () => replica.state,
-      propose: (command) => replica.propose(command),
+      propose: (command) =>
+        command.type === 'holders'
+          ? replica.propose(command, () => this.#copies.holdersChanged(command.items))
+          : replica.propose(command),
       stamp: () => replica.stamp(),
     });
     this.#retirement = new Retirement(replica);
