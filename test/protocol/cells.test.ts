@@ -22,7 +22,17 @@ interface Recorded {
   readonly state: unknown;
 }
 
-const STORIES = ['either-of-two', 'done-apart', 'work-goes-along', 'minority-works'];
+const STORIES = [
+  'either-of-two',
+  'done-apart',
+  'work-goes-along',
+  'minority-works',
+  'cells-meet',
+  'twin-comes-late',
+  'twins-move-on',
+  'cancel-on-the-way',
+  'two-apart',
+];
 const folder = new URL('released/', import.meta.url);
 
 function replay(files: Recorded['files']): { state: unknown; commands: Set<string> } {

@@ -33,6 +33,7 @@ const releases = (
     ['db159df', 1],
     ['9f9b8b6', 2],
     ['d70089f', 3],
+    ['97e97275', 4],
   ] as const
 ).map(([commit, level]) => {
   const text = readFileSync(new URL(`./released/${commit}.json`, import.meta.url), 'utf8');

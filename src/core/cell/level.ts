@@ -20,6 +20,8 @@
  *    Lists name the order of their `fields`; finished runs keep `condition` and `continueOnError`.
  *    Cells part, meet and merge (PROTOCOL §7).
  *    Messages of Raft name members by their disks alone. Commit d70089f, the fourth release.
- * 4: what comes after it. A cell remembers the twins that it has forgotten, and raises fences by a spread of its own.
+ * 4: A cell remembers the twins that it has forgotten, and raises fences by a spread of its own.
+ *    Commit 97e97275, the fifth release.
+ * 5: The current version.
  */
-export const LEVEL = 4;
+export const LEVEL = 5;
