@@ -12,6 +12,8 @@ RUN npm ci --ignore-scripts --no-audit --no-fund
 COPY tsconfig.json ./
 COPY .build .build
 COPY src src
+# The web UI includes the simulator.
+COPY sim sim
 RUN npm run build \
  && npm prune --omit=dev --ignore-scripts --no-audit --no-fund
 
