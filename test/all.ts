@@ -14,6 +14,7 @@ import { spawn } from 'node:child_process';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
+import { killDescendants, STEP_MS_MAX } from './support/time-limits.ts';
 
 /** Code is compiled once, not in each of some hundred processes. */
 const env = { NODE_COMPILE_CACHE: path.resolve('node_modules/.cache/compile'), ...process.env };
@@ -83,22 +84,37 @@ class Running {
       shell: process.platform === 'win32',
     });
     let end = '';
-    child.stdout.on('data', (chunk: Buffer) => {
+    const record = (chunk: Buffer): void => {
       this.#tell(chunk);
       end = (end + chunk.toString()).slice(-1_000_000);
-    });
+    };
+    let isTimedOut = false;
+    const limit = setTimeout(() => {
+      isTimedOut = true;
+      record(
+        Buffer.from(`\n${name} did not finish within ${STEP_MS_MAX / 1000} s and was stopped.\n`),
+      );
+      if (child.pid !== undefined) killDescendants(child.pid);
+      child.kill('SIGKILL');
+      // An orphaned process may still hold the pipes open.
+      child.stdout.destroy();
+      child.stderr.destroy();
+    }, STEP_MS_MAX);
+    child.stdout.on('data', record);
     child.stderr.on('data', (chunk: Buffer) => this.#tell(chunk));
     this.outcome = new Promise((resolve, reject) => {
       child.on('error', reject);
-      child.on('close', (code) =>
+      child.on('close', (code) => {
+        clearTimeout(limit);
+        const failed = code !== 0 || isTimedOut;
         resolve({
           name,
-          failed: code !== 0,
+          failed,
           seconds: (performance.now() - began) / 1000,
           counts: countsIn(end),
-          why: code === 0 ? '' : failuresIn(end),
-        }),
-      );
+          why: failed ? failuresIn(end) : '',
+        });
+      });
     });
   }
 
@@ -143,7 +159,7 @@ function describe({ name, failed, seconds, counts }: Outcome): string {
 }
 
 async function ended(pid: number): Promise<void> {
-  for (;;) {
+  for (const end = performance.now() + STEP_MS_MAX; performance.now() < end;) {
     try {
       process.kill(pid, 0);
     } catch {
@@ -151,6 +167,7 @@ async function ended(pid: number): Promise<void> {
     }
     await pause(100);
   }
+  process.stdout.write(`Process ${pid} (--after) is still running; continuing without it.\n`);
 }
 
 const outcomes: Outcome[] = [];

@@ -7,6 +7,7 @@ import { availableParallelism } from 'node:os';
 import { run } from 'node:test';
 import { spec } from 'node:test/reporters';
 import { longFirst } from './support/files.ts';
+import { failWhenStalled, TEST_MS_MAX } from './support/time-limits.ts';
 import { withTimes } from './support/times.ts';
 
 const LONG = [
@@ -36,7 +37,11 @@ const files =
         ['test/hosts/*.e2e.ts', 'test/e2e/*.e2e.ts'].flatMap((pattern) => globSync(pattern).sort()),
         LONG,
       );
-run({ files, concurrency: Math.min(2, availableParallelism()), execArgv: withTimes })
-  .on('test:fail', () => (process.exitCode = 1))
-  .compose(spec)
-  .pipe(process.stdout);
+const tests = run({
+  files,
+  timeout: TEST_MS_MAX,
+  concurrency: Math.min(2, availableParallelism()),
+  execArgv: withTimes,
+}).on('test:fail', () => (process.exitCode = 1));
+failWhenStalled(tests, TEST_MS_MAX);
+tests.compose(spec).pipe(process.stdout);

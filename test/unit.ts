@@ -2,7 +2,7 @@
  * `npm run unit [-- FILE…]`: the unit tests, on all cores; by itself node:test leaves one free, which of two is half.
  *
  * `--part timed`: only those that see a clock, or start what sees one. `--part timeless`: the others, whose nodes live on
- * virtual time. They may take as long as they like, so they run at the lowest priority and disturb nobody. A part runs in
+ * virtual time. Delays cannot make them fail, so they run at the lowest priority and disturb nobody. A part runs in
  * this one process, since to begin one for each file takes as much as the tests themselves. `--lane 1/2`: every second file.
  * `--seed 2`: property tests try other values.
  */
@@ -12,6 +12,7 @@ import { run } from 'node:test';
 import { spec } from 'node:test/reporters';
 import { parseArgs } from 'node:util';
 import { isTimed, longFirst } from './support/files.ts';
+import { BACKGROUND_TEST_MS_MAX, failWhenStalled, TEST_MS_MAX } from './support/time-limits.ts';
 import { noteTimes, withTimes } from './support/times.ts';
 
 const LONG = [
@@ -49,14 +50,17 @@ if (files.length === 0) throw new Error(`no file fits ${patterns.join(' ')}`);
 process.env['TEST_SEED'] = values.seed;
 const chance = new URL('support/chance.ts', import.meta.url).href;
 if (part !== undefined) await import(chance);
+const timeout = part === 'timeless' ? BACKGROUND_TEST_MS_MAX : TEST_MS_MAX;
 const tests = run(
   part !== undefined
-    ? { files, isolation: 'none' }
+    ? { files, timeout, isolation: 'none' }
     : {
         files,
+        timeout,
         concurrency: availableParallelism(),
         execArgv: ['--import', chance, ...withTimes],
       },
 ).on('test:fail', () => (process.exitCode = 1));
+failWhenStalled(tests, timeout);
 if (part !== undefined) noteTimes(tests);
 tests.compose(spec).pipe(process.stdout);

@@ -19,12 +19,14 @@ import path from 'node:path';
 import test, { after } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { npmEnvironment, plainEnvironment } from '../support/environment.ts';
 import { oldNode } from '../support/old-node.ts';
-import { plainEnvironment, TestNode } from './support/test-node.ts';
+import { TestNode } from './support/test-node.ts';
 import { skip } from './support/processes.ts';
 import { until } from './support/until.ts';
 
 const MAX_BYTES = 40 * 1024 * 1024;
+const NPM_MS_MAX = 300_000;
 const repository = fileURLToPath(new URL('../../', import.meta.url));
 const home = mkdtempSync(path.join(tmpdir(), 'skein-install-'));
 after(() => rmSync(home, { recursive: true, force: true }));
@@ -48,7 +50,9 @@ function bytesIn(folder: string): number {
 async function npm(...args: readonly string[]): Promise<string> {
   const { stdout, stderr } = await run('npm', [...args, '--no-audit', '--no-fund'], {
     cwd: repository,
-    env: plainEnvironment(),
+    env: npmEnvironment(),
+    timeout: NPM_MS_MAX,
+    killSignal: 'SIGKILL',
   });
   return stdout + stderr;
 }
@@ -57,6 +61,9 @@ test('packed, installed and used outside the repository', { skip }, async (t) =>
   const [{ filename }] = JSON.parse(
     execFileSync('npm', ['pack', '--json', '--ignore-scripts', '--pack-destination', home], {
       cwd: repository,
+      env: npmEnvironment(),
+      timeout: NPM_MS_MAX,
+      killSignal: 'SIGKILL',
       encoding: 'utf8',
       stdio: ['ignore', 'pipe', 'ignore'],
     }),

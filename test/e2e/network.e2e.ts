@@ -7,7 +7,8 @@ import { join } from 'node:path';
 import { layers } from './support/pipelines.ts';
 import { MARK } from './support/processes.ts';
 import { scenario } from './support/scenario.ts';
-import { plainEnvironment, spawnTied, TestNode } from './support/test-node.ts';
+import { plainEnvironment } from '../support/environment.ts';
+import { spawnTied, TestNode } from './support/test-node.ts';
 import { until } from './support/until.ts';
 
 /** A network of their own for these nodes, where multicast reaches nobody else. Empty prefix: there can be none here. */

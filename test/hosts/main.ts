@@ -1,6 +1,7 @@
 /** `npm run sim:hosts`: nodes as built, on hosts made of network namespaces, and what happens to such hosts. */
 import { parseArgs } from 'node:util';
 import { lanProblem } from '../../sim/hosts/lan.ts';
+import { TEST_MS_MAX } from '../support/time-limits.ts';
 import { cases } from './cases/index.ts';
 import { play, type World } from './support/world.ts';
 
@@ -82,10 +83,20 @@ async function main(): Promise<number> {
     if (lacking !== false) tell(`- ${one.name}: ${lacking}`, 0);
     for (let time = 0; time < (lacking === false ? values.times : 0); time += 1) {
       const began = performance.now();
-      const failure = await play(one, values.keep ? stay : undefined).then(
+      // Exiting removes the hosts and ends their processes, which a case that hangs would not do.
+      const limit = setTimeout(
+        () => process.exit(tell(`✖ ${one.name} did not finish within ${TEST_MS_MAX / 1000} s`, 1)),
+        TEST_MS_MAX,
+      );
+      const keep = (world: World): Promise<void> => {
+        clearTimeout(limit);
+        return stay(world);
+      };
+      const failure = await play(one, values.keep ? keep : undefined).then(
         () => undefined,
         (error: Error) => error,
       );
+      clearTimeout(limit);
       if (failure !== undefined) failed += 1;
       const seconds = ((performance.now() - began) / 1000).toFixed(1);
       tell(

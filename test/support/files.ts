@@ -8,6 +8,7 @@ const TIMED = [
   'test/docs/',
   'test/io/',
   'test/bench.test.ts',
+  'test/time-limits.test.ts',
   'test/pipeline/import/quirks.test.ts',
   'test/sim/browser/engines.test.ts',
   'test/sim/html/browser.test.ts',

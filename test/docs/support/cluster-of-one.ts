@@ -5,6 +5,7 @@ import path from 'node:path';
 import { createInterface } from 'node:readline';
 import type { TestContext } from 'node:test';
 import { repository } from './pages.ts';
+import { plainEnvironment } from '../../support/environment.ts';
 
 export type Environment = Readonly<Record<string, string>>;
 
@@ -17,10 +18,7 @@ export interface ClusterOfOne {
 
 /** The environment of this process, but nothing of the user's own can be met in it. */
 export function privately(env: Environment): Record<string, string> {
-  const kept = Object.entries(process.env).filter(
-    ([name]) => !/^(?:SKEIN_|XDG_|NODE_)/.test(name),
-  ) as [string, string][];
-  return { ...Object.fromEntries(kept), ...env };
+  return { ...plainEnvironment(), ...env };
 }
 
 /** A real process; ready when it says that it has started. */

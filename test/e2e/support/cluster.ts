@@ -11,7 +11,8 @@ import { freePort } from './ports.ts';
 import { specOf, type Work } from './pipelines.ts';
 import { MARK, markedProcesses } from './processes.ts';
 import { programsWithoutTools } from './programs.ts';
-import { plainEnvironment, TestNode } from './test-node.ts';
+import { plainEnvironment } from '../../support/environment.ts';
+import { TestNode } from './test-node.ts';
 import { until } from './until.ts';
 
 /**

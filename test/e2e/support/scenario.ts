@@ -1,10 +1,8 @@
 /** A test with a cluster of its own: started before, ended after, its story told when something fails. */
 import test, { type TestContext } from 'node:test';
+import { TEST_MS_MAX } from '../../support/time-limits.ts';
 import { Cluster, type ClusterOptions } from './cluster.ts';
 import { skip } from './processes.ts';
-
-/** Only for what hangs: every wait has a patience of its own, and a busy machine takes minutes for a long scenario. */
-const TIMEOUT_MS = 600_000;
 
 export interface ScenarioOptions extends ClusterOptions {
   /** Nodes that run from the start. @default 0 */
@@ -21,7 +19,7 @@ export function scenario(
   options: ScenarioOptions,
   body: (cluster: Cluster, step: Step, t: TestContext) => Promise<void>,
 ): void {
-  test(name, { skip: options.skip ?? skip, timeout: TIMEOUT_MS }, async (t) => {
+  test(name, { skip: options.skip ?? skip, timeout: TEST_MS_MAX }, async (t) => {
     const cluster = new Cluster(options);
     const step: Step = async (part, run) => {
       let failure: unknown;

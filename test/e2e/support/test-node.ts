@@ -5,6 +5,7 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { socketPathOf } from '../../../src/io/paths.ts';
 import type { StatusJson } from '../../../src/io/http/cluster-views.ts';
+import { plainEnvironment } from '../../support/environment.ts';
 import { MARK } from './processes.ts';
 
 export const script = fileURLToPath(new URL('../../../dist/node.js', import.meta.url));
@@ -59,18 +60,6 @@ export function spawnTied(
   living.add(child);
   child.once('exit', () => living.delete(child));
   return child;
-}
-
-/** The environment of this process without what would configure a node or spy on it. */
-export function plainEnvironment(): Record<string, string> {
-  const kept = Object.entries(process.env).filter(
-    ([name, value]) =>
-      value !== undefined &&
-      !name.startsWith('SKEIN_') &&
-      !name.startsWith('NODE_') &&
-      !name.startsWith('XDG_'),
-  );
-  return Object.fromEntries(kept) as Record<string, string>;
 }
 
 export class TestNode {
