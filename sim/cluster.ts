@@ -17,6 +17,7 @@ import type { StorageTuning, Takeover, Timing } from '../src/runtime/init.ts';
 import type { Proposals } from '../src/runtime/member/proposals.ts';
 import { KNOWN_CELL_FILE } from '../src/runtime/cluster/known-cell.ts';
 import { NodeRuntime } from '../src/runtime/node-runtime.ts';
+import { checkBacklog } from './checkers/backlog.ts';
 import { ClockRecord } from './checkers/clocks.ts';
 import { Checkers } from './checkers/index.ts';
 import type { Invariant } from './checkers/checker.ts';
@@ -135,6 +136,10 @@ export class Cluster {
     );
     this.network.onSend = (from, to, channel, bytes) => {
       this.checkers.levels.sent(this.#byId.get(from)!, this.#byId.get(to)!, channel, bytes);
+      if (channel === 'work') {
+        const queued = this.network.host(from).transport?.queued(to, channel) ?? 0;
+        checkBacklog((invariant, message) => this.report(invariant, message), from, to, queued);
+      }
       if (channel === 'bulk') this.snapshotMessages += 1;
     };
     this.kernel.onCrash = (process, error) => this.#threw(process, error);

@@ -4,6 +4,7 @@ import { cellsMeet } from '../scenarios/cells-meet.ts';
 import { doneApart } from '../scenarios/done-apart.ts';
 import { eitherOfTwo } from '../scenarios/either-of-two.ts';
 import { heldUpStandby } from '../scenarios/held-up-standby.ts';
+import { largeRun } from '../scenarios/large-run.ts';
 import { lateNetwork } from '../scenarios/late-network.ts';
 import { leftInTheOldCell } from '../scenarios/left-in-the-old-cell.ts';
 import { oneNumberTwice } from '../scenarios/one-number-twice.ts';
@@ -56,6 +57,7 @@ export const cellDrills = {
   wrongClocksMeet,
   leftInTheOldCell,
   cellsMeet,
+  largeRun,
   lateNetwork,
   heldUpStandby,
   replacedLongAgo,

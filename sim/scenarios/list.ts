@@ -35,6 +35,7 @@ import { hubConstrained } from './hub-constrained.ts';
 import { hubQuorumLoss } from './hub-quorum-loss.ts';
 import { hundredConcurrent } from './hundred-concurrent.ts';
 import { hungDisk } from './hung-disk.ts';
+import { largeRun } from './large-run.ts';
 import { largeSnapshot } from './large-snapshot.ts';
 import { lockContention } from './lock-contention.ts';
 import { lopsidedLogs } from './lopsided-logs.ts';
@@ -135,6 +136,7 @@ export const scenarios: readonly Scenario[] = [
   busyMachines,
   clonedDirectory,
   largeSnapshot,
+  largeRun,
   lopsidedLogs,
   nodeByNode,
   oldPackets,

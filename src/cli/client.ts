@@ -51,6 +51,8 @@ export interface Call {
 
 const REQUEST_MS = 15_000;
 const WRITE_MS = 35_000;
+/** A large submission gets more time: it may cross a slow link to the leader, and another to the followers. */
+const WRITE_BYTES_PER_MS = 50;
 const PATIENCE_MS = 10_000;
 const RECONNECT_MS = 30_000;
 /** Streams send a comment every 15 s; a longer silence means that the node is gone. */
@@ -365,7 +367,9 @@ export class Client {
             resolve,
           );
     const patience =
-      method === 'GET' ? (this.#init.requestMs ?? REQUEST_MS) : (this.#init.writeMs ?? WRITE_MS);
+      method === 'GET'
+        ? (this.#init.requestMs ?? REQUEST_MS)
+        : (this.#init.writeMs ?? WRITE_MS + Math.ceil((body?.length ?? 0) / WRITE_BYTES_PER_MS));
     let response: IncomingMessage | undefined;
     request.once('response', (begun) => (response = begun));
     const { bytes } = call;

@@ -8,6 +8,7 @@ import { encodeBlob, type BlobMessage } from '../protocol/blob-codec.ts';
 import type { WorkMessage } from '../protocol/messages.ts';
 import { encodeWork } from '../protocol/work-codec.ts';
 import type { NodePorts, NodeRuntimeInit, Timing } from './init.ts';
+import { PacedSender } from './paced-sender.ts';
 import { Routine } from './routine.ts';
 import { Troubles } from './troubles.ts';
 
@@ -28,6 +29,8 @@ export class NodeContext {
   readonly startedAt: number;
   /** What troubles this node, for people. */
   readonly troubles: Troubles;
+  /** Sends whatever may be large on the work channel. */
+  readonly paced: PacedSender = new PacedSender(this);
   /** Set by the runtime: hands a message to this very node, as if it came from outside. */
   receiveWork: (from: NodeId, message: WorkMessage) => void = () => {};
   receiveBlob: (from: NodeId, message: BlobMessage) => void = () => {};

@@ -108,6 +108,11 @@ export const runtimeMutants = [
       'A cell closes when the senior one has the runs that have ended, without those that live.',
   },
   {
+    name: 'no-back-pressure',
+    rule: '§2 transfers',
+    breaks: 'All messages of a large payload are queued at once, and overflow the channel.',
+  },
+  {
     name: 'known-cell-forgotten',
     rule: '§7 known cell',
     breaks: 'A node without a log takes itself for new at every start.',

@@ -478,6 +478,7 @@ export class NodeRuntime {
   }
 
   #peerDown(peer: NodeId): void {
+    this.context.paced.peerDown(peer);
     this.host.peerDown(peer);
     this.blobs.peerDown(peer);
     this.caches.peerDown(peer);

@@ -12,6 +12,7 @@ test('the newest checkpoint of each module that runs is told again with its resu
     requests: { ask: () => () => undefined },
     others: () => [],
     waits: () => undefined,
+    isCongested: () => false,
     send: (message) =>
       message.type === 'checkpoint' && told.push([message.claim.fence, message.files.size]),
   });

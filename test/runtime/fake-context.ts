@@ -34,6 +34,8 @@ export class FakeContext {
   readonly listening = new Set<NodeId>();
   /** Of connected nodes with another version than this one. */
   readonly levels = new Map<NodeId, number>();
+  /** Whether messages count as queued until the test takes them, as on a slow link. */
+  holdsMessages = false;
   readonly context: NodeContext;
 
   constructor(
@@ -89,7 +91,10 @@ export class FakeContext {
         this.sent.push({ to, channel, bytes });
         return true;
       },
-      queued: () => 0,
+      queued: (to, channel) =>
+        this.sent
+          .filter((one) => this.holdsMessages && one.to === to && one.channel === channel)
+          .reduce((sum, { bytes }) => sum + bytes.length, 0),
       peers: () => [...this.connected],
       isConnected: (peer) => this.connected.has(peer),
       levelOf: (peer) => (this.connected.has(peer) ? (this.levels.get(peer) ?? LEVEL) : 0),

@@ -9,12 +9,13 @@ import { SkeinError } from '../../src/errors.ts';
 import { cidOf } from '../../src/protocol/cid.ts';
 import type { LeaderHint, WorkMessage } from '../../src/protocol/messages.ts';
 import { runRest } from '../../src/records/run.ts';
-import { encodeSpec } from '../../src/protocol/spec-codec.ts';
+import { encodeSpec, type EncodedSpec } from '../../src/protocol/spec-codec.ts';
 import { Gateway } from '../../src/runtime/client/gateway.ts';
 import { keyUsed, replyAt } from '../../src/runtime/client/key-used.ts';
 import type { Leader } from '../../src/runtime/leader/leader.ts';
 import { answerQuery } from '../../src/runtime/client/queries.ts';
 import { ReadFloor } from '../../src/runtime/client/read-floor.ts';
+import { SLICE_BYTES } from '../../src/runtime/paced-sender.ts';
 import { cellName, module, spec, TestCell } from '../core/cell/cells.ts';
 import { FakeContext } from './fake-context.ts';
 
@@ -71,6 +72,26 @@ class Fixture {
           ? [{ to, message: message as Extract<WorkMessage, { type: T }> }]
           : [],
       );
+  }
+
+  /** Takes what is queued once a second. */
+  overSlowLink<T extends WorkMessage['type']>(
+    type: T,
+    seconds: number,
+  ): Extract<WorkMessage, { type: T }>[] {
+    return Array.from({ length: seconds }, () => {
+      const taken = this.take(type).map(({ message }) => message);
+      this.fake.pass(1000);
+      return taken;
+    }).flat();
+  }
+
+  submitLarge(slices: number): void {
+    this.fake.holdsMessages = true;
+    const large = { bytes: new Uint8Array(slices * SLICE_BYTES) } as EncodedSpec;
+    this.gateway.submit(large, 'key', 30_000, (error, reply) =>
+      this.done.push(error?.code ?? reply),
+    );
   }
 
   reply(from: NodeId, id: number, reply: Reply | null, hint: LeaderHint = noHint): void {
@@ -132,6 +153,58 @@ test('an unanswered write is sent again; when its time is up its outcome is unkn
   fixture.submit();
   fixture.fake.pass(31_000);
   assert.deepEqual(fixture.done, ['NO_LEADER', 'NO_QUORUM']);
+});
+
+test('a large write is sent once, however much longer than its timeout that takes', () => {
+  const fixture = new Fixture();
+  fixture.submitLarge(100);
+  const sent = fixture.overSlowLink('forward', 70);
+  assert.deepEqual(
+    sent.map(({ part }) => part),
+    [...Array.from({ length: 100 }).keys()],
+  );
+  fixture.reply(one, sent[0]!.id, answerOk);
+  assert.deepEqual(fixture.done, [answerOk]);
+});
+
+test('a large write restarts on a new connection, stops when refused, and fails when stuck', () => {
+  const fixture = new Fixture();
+  fixture.submitLarge(100);
+  fixture.take('forward');
+  fixture.fake.context.paced.peerDown(one);
+  const sent = fixture.overSlowLink('forward', 2);
+  assert.deepEqual(
+    sent.map(({ part }) => part),
+    [0, 1],
+  );
+  fixture.take('forward');
+  fixture.reply(one, sent[0]!.id, keyUsed);
+  assert.deepEqual(fixture.overSlowLink('forward', 3), []);
+  fixture.submitLarge(100);
+  fixture.fake.pass(31_000);
+  assert.deepEqual(fixture.done, ['REQUEST_KEY_USED', 'NO_LEADER']);
+});
+
+test('a small write overtakes large ones, of which four share the link', () => {
+  const fixture = new Fixture();
+  for (let count = 0; count < 6; count += 1) fixture.submitLarge(100);
+  fixture.submit();
+  const sent = fixture.overSlowLink('forward', 10);
+  assert.ok(sent.slice(0, 8).some(({ parts }) => parts === 1));
+  assert.equal(new Set(sent.map(({ id }) => id)).size, 5);
+});
+
+test('a slow answer outlasts the timeout of its read, and newer reads that overtake it', () => {
+  const fixture = new Fixture();
+  fixture.read();
+  const { id } = fixture.take('read')[0]!.message;
+  for (let part = 0; part < 20; part += 1) {
+    fixture.readReply(one, id, '1', part, 20);
+    fixture.floor.raise(cellName, 2 + part);
+    fixture.fake.pass(1000);
+  }
+  assert.deepEqual(fixture.take('read'), []);
+  assert.deepEqual(fixture.done, [Number('1'.repeat(20))]);
 });
 
 test('a leader without a connection is not taken for an old version: it is waited for', () => {
@@ -390,7 +463,7 @@ test('what was shown of one cell says nothing about another', () => {
 
 test('the leader answers a read in slices, or says that it is none', () => {
   const fixture = new Fixture();
-  fixture.answer = 'x'.repeat(1_500_000);
+  fixture.answer = 'x'.repeat(1.5 * SLICE_BYTES);
   fixture.gateway.desk.asked(one, {
     type: 'read',
     id: 1,
@@ -424,7 +497,8 @@ test('the leader answers a read in slices, or says that it is none', () => {
 
 test('a read that takes long is asked again and answered once', () => {
   const fixture = new Fixture();
-  fixture.answer = 'x'.repeat(1_500_000);
+  fixture.fake.holdsMessages = true;
+  fixture.answer = 'x'.repeat(2.5 * SLICE_BYTES);
   const ask = (): void =>
     fixture.gateway.desk.asked(one, {
       type: 'read',
@@ -437,8 +511,8 @@ test('a read that takes long is asked again and answered once', () => {
   ask();
   ask();
   assert.deepEqual(
-    fixture.take('readReply').map(({ message }) => message.part),
-    [0, 1],
+    fixture.overSlowLink('readReply', 5).map(({ part }) => part),
+    [0, 1, 2],
   );
   ask();
   assert.equal(fixture.take('readReply').length, 2, 'the first answer may be lost');

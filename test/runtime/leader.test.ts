@@ -8,6 +8,7 @@ import type { WorkMessage } from '../../src/protocol/messages.ts';
 import { Leader } from '../../src/runtime/leader/leader.ts';
 import type { ProposalDone } from '../../src/runtime/member/proposals.ts';
 import type { Replica } from '../../src/runtime/member/replica.ts';
+import { SLICE_BYTES } from '../../src/runtime/paced-sender.ts';
 import { cellName, module, succeeded, TestCell, type ModuleSketch } from '../core/cell/cells.ts';
 import { FakeContext } from './fake-context.ts';
 
@@ -124,6 +125,55 @@ test('what is ready is claimed, committed, then assigned, and the specification 
     ['one runSpec', 'one assign'],
   );
   assert.equal(fixture.commands('claimBatch').length, 1);
+});
+
+test('a large specification crosses a slow link once, though the worker keeps asking for it', () => {
+  const fixture = new Fixture();
+  const [session, other] = fixture.sessions;
+  fixture.leader.sessions.get(other)!.slots = 0;
+  fixture.fake.holdsMessages = true;
+  const ballast = Array.from({ length: 20 }, (_, at) => [`B${at}`, String(at).padEnd(30_000, '.')]);
+  const run = fixture.submit({ env: Object.fromEntries(ballast) as Record<string, string> });
+  const offsets: number[] = [];
+  for (let second = 0; second < 9; second += 1) {
+    offsets.push(...fixture.take('runSpec').map(({ message }) => message.offset));
+    const claims = [{ run, module: 0, fence: fixture.cell.module(run, 0).fence }];
+    fixture.keepalive(session, claims);
+    fixture.leader.receive(one, {
+      type: 'decline',
+      cell: cellName,
+      session,
+      claims,
+      needSpec: true,
+    });
+    fixture.fake.pass(1000);
+  }
+  assert.deepEqual(
+    offsets,
+    Array.from({ length: 10 }, (_, part) => part * SLICE_BYTES),
+  );
+});
+
+test('a claim that ends while it waits for a slow link is not assigned', () => {
+  const fixture = new Fixture();
+  fixture.leader.sessions.get(fixture.sessions[1])!.slots = 0;
+  fixture.fake.holdsMessages = true;
+  fixture.fake.context.sendWork(one, {
+    type: 'watchEvents',
+    id: 1,
+    events: Array.from({ length: 200 }, () => 'x'.repeat(1000)),
+    gone: false,
+  });
+  const [cancelled, kept] = [fixture.submit({}), fixture.submit({})];
+  fixture.fake.pass(100);
+  fixture.commit({ type: 'cancel', now: 0, run: cancelled, reason: '' });
+  assert.deepEqual(fixture.take('assign'), []);
+  fixture.fake.pass(100);
+  const items = fixture.take('assign').flatMap(({ message }) => message.items);
+  assert.deepEqual(
+    items.map(({ run }) => run),
+    [kept],
+  );
 });
 
 test('a claim that was refused is planned again at once, elsewhere', () => {

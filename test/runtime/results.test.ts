@@ -1,12 +1,15 @@
 /** Goal: a result reaches the log once the worker has it, through lost messages and changes of leader, and is told once. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { nodeId } from '../../src/core/lib/ids.ts';
 import type { Command, ResultItem, ResultVerdict } from '../../src/core/cell/types.ts';
 import type { ProposalDone } from '../../src/runtime/member/proposals.ts';
 import type { Replica } from '../../src/runtime/member/replica.ts';
 import { ResultIntake } from '../../src/runtime/leader/result-intake.ts';
 import { ResultOutbox } from '../../src/runtime/worker/result-outbox.ts';
 import { FakeContext } from './fake-context.ts';
+
+const leader = nodeId('leader');
 
 function item(fence: number, tail = ''): ResultItem {
   return {
@@ -31,11 +34,25 @@ function outboxes(chance = 0.5): Outbox {
   return {
     fake,
     sent,
-    outbox: new ResultOutbox(fake.context, (items, id) =>
-      sent.push({ id, fences: items.map(({ fence }) => fence) }),
+    outbox: new ResultOutbox(
+      fake.context,
+      (items, id) => sent.push({ id, fences: items.map(({ fence }) => fence) }),
+      () => fake.context.paced.isCongested(leader),
     ),
   };
 }
+
+test('results are not sent again while the link to the leader is backed up', () => {
+  const { fake, sent, outbox } = outboxes();
+  fake.holdsMessages = true;
+  outbox.add(item(1));
+  fake.sent.push({ to: leader, channel: 'work', bytes: new Uint8Array(2 ** 20) });
+  fake.pass(5000);
+  assert.equal(sent.length, 1);
+  fake.sent.length = 0;
+  fake.pass(500);
+  assert.equal(sent.length, 2);
+});
 
 test('results of one turn leave together and are sent again until a verdict comes', () => {
   const { fake, outbox, sent } = outboxes();

@@ -76,7 +76,11 @@ test('a node without requests, results and watches has no timer for them', () =>
     answer: (_query, _argument, _strong, done) => done(undefined),
     floor: new ReadFloor(false),
   });
-  const outbox = new ResultOutbox(context, () => undefined);
+  const outbox = new ResultOutbox(
+    context,
+    () => undefined,
+    () => false,
+  );
   const watches = new WatchClient(context, { target, local: () => undefined });
   assert.equal(kernel.queued, 0);
   let failed = 0;

@@ -253,6 +253,31 @@ test('from a node without a log: all of it, in order', () => {
   ]);
 });
 
+test('events wait for a slow link, and renewals meanwhile repeat none of them', () => {
+  const made = pair();
+  const { followed, server } = made;
+  const count = 3000;
+  const run = followed.cell.submit(Array.from({ length: count }, (_, at) => module(`m${at}`)));
+  followed.push();
+  const heard = follow(made, run);
+  passBoth(made, 1000);
+  heard.length = 0;
+  server.holdsMessages = true;
+  followed.cell.apply({ type: 'cancel', run, reason: '' });
+  followed.push();
+  for (let renewal = 0; renewal < 3; renewal += 1) {
+    server.pass(5000);
+    made.client.pass(5000);
+    for (const { message } of made.client.takeWork())
+      if (message.type === 'watch') made.watchServer.receive(here, message);
+    assert.ok(server.context.ports.transport.queued(here, 'work') < 200_000);
+    for (const { message } of server.takeWork())
+      if (message.type === 'watchEvents') made.watches.receive(there, message);
+  }
+  passBoth(made, 2000);
+  assert.equal(heard.length, count + 1);
+});
+
 test('what was lost with a connection that closed is told again', () => {
   const made = pair();
   const run = made.followed.submit();

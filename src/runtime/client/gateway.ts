@@ -17,14 +17,13 @@ import { Assembler } from './assembler.ts';
 import { forward } from './forward.ts';
 import type { ReadFloor } from './read-floor.ts';
 import { levelOf, RequestDesk, tooOld, type DeskHooks } from './request-desk.ts';
+import { RequestTimer } from './request-timer.ts';
 import { specBytesAt } from './spec-bytes.ts';
 
 /** An answer to a read: a run of 100,000 modules fits. */
 const ANSWER_BYTES_MAX = 256 * 1024 * 1024;
 /** Requests under way from this node. */
 const REQUESTS_MAX = 10_000;
-/** One try at one leader. */
-const ATTEMPT_MS = 2000;
 const RETRY_MS = 100;
 
 const decoder = new TextDecoder();
@@ -50,11 +49,10 @@ interface Attempt {
   /** Handles an answer. */
   answered(from: NodeId, message: WorkMessage): Progress;
   fail(error: SkeinError): void;
-  readonly deadline: number;
+  readonly timer: RequestTimer;
   /** Whom it was sent to so far: nobody else can answer. */
   readonly asked: Set<NodeId>;
   node: NodeId | '';
-  sentAt: number;
 }
 
 export class Gateway {
@@ -175,8 +173,9 @@ export class Gateway {
       else done(undefined, reply);
     };
     const { cell: first } = this.#hooks.target();
+    const timer = new RequestTimer(this.#context, timeoutMs, bytes.length);
     this.#begin({
-      deadline: this.#context.now() + timeoutMs,
+      timer,
       send: (id, node, cell) => {
         if (
           'run' in request &&
@@ -193,8 +192,11 @@ export class Gateway {
           });
           return true;
         }
-        const send = (known: Uint8Array): boolean =>
-          forward(this.#context, node, { id, cell, request }, known);
+        const send = (known: Uint8Array): boolean => {
+          const transfer = forward(this.#context, node, { id, cell, request }, known);
+          timer.sending(transfer);
+          return transfer.state !== 'lost';
+        };
         const level = this.#context.ports.transport.levelOf(node);
         if (level < levelOf(request)) {
           this.#context.defer(() => void (this.#attempts.delete(id) && finish(tooOld)));
@@ -236,8 +238,9 @@ export class Gateway {
     const { floor } = this.#hooks;
     const assembler = new Assembler(ANSWER_BYTES_MAX);
     let asked: CellId | '' = '';
+    const timer = new RequestTimer(this.#context, timeoutMs);
     this.#begin({
-      deadline: this.#context.now() + timeoutMs,
+      timer,
       send: (id, node, cell) => {
         asked = cell;
         if (node !== this.#context.self)
@@ -260,13 +263,21 @@ export class Gateway {
         if (message.type !== 'readReply' || asked === '') return 'waiting';
         this.#hooks.hinted(message.hint);
         // A leader that was deposed and does not know it may be behind what this node has shown already.
-        if (message.code === 'NO_LEADER' || message.index < floor.of(asked)) return 'again';
+        // Only the first slice is judged: newer reads may overtake a long answer.
+        const isStale = message.part === 0 && message.index < floor.of(asked);
+        if (message.code === 'NO_LEADER' || isStale) return 'again';
         floor.raise(asked, message.index);
         if (message.code !== '') {
           done(new SkeinError(message.code as ErrorCode, message.message));
           return 'finished';
         }
-        const whole = assembler.add(from, message.part, message.parts, message.bytes);
+        timer.received();
+        const whole = assembler.add(
+          `${from} ${message.index}`,
+          message.part,
+          message.parts,
+          message.bytes,
+        );
         if (whole === undefined) return 'waiting';
         done(undefined, jsonOf(whole));
         return 'finished';
@@ -277,7 +288,7 @@ export class Gateway {
 
   // ── Attempts ───────────────────────────────────────────────────────────────────────────────────────────────────
 
-  #begin(attempt: Omit<Attempt, 'node' | 'asked' | 'sentAt'>): void {
+  #begin(attempt: Omit<Attempt, 'node' | 'asked'>): void {
     if (this.#stopped) {
       attempt.fail(stopping());
       return;
@@ -289,7 +300,7 @@ export class Gateway {
       return;
     }
     const id = ++this.#id;
-    const whole: Attempt = { ...attempt, node: '', asked: new Set(), sentAt: -Infinity };
+    const whole: Attempt = { ...attempt, node: '', asked: new Set() };
     this.#attempts.set(id, whole);
     this.#retries.wake();
     this.#try(id, whole);
@@ -298,9 +309,9 @@ export class Gateway {
   #try(id: number, attempt: Attempt): void {
     const { cell, node } = this.#hooks.target();
     attempt.node = '';
+    attempt.timer.attempted();
     // Of a node without a connection nobody knows which requests it understands.
     if (cell === '' || node === '' || !this.#context.isThere(node)) return;
-    attempt.sentAt = this.#context.now();
     attempt.node = node;
     attempt.asked.add(node);
     if (!attempt.send(id, node, cell)) attempt.node = '';
@@ -314,18 +325,13 @@ export class Gateway {
 
   /** @returns whether any request is left. */
   #retry(): boolean {
-    const now = this.#context.now();
     for (const [id, attempt] of this.#attempts) {
-      if (now >= attempt.deadline) {
+      const isPending = attempt.node !== '' && attempt.node === this.#hooks.target().node;
+      if (attempt.timer.hasExpired(isPending)) {
         this.#attempts.delete(id);
+        attempt.timer.cancel();
         attempt.fail(this.#gaveUp());
-      } else if (
-        attempt.node === '' ||
-        now - attempt.sentAt >= ATTEMPT_MS ||
-        this.#hooks.target().node !== attempt.node
-      ) {
-        this.#try(id, attempt);
-      }
+      } else if (!isPending || attempt.timer.isResendDue) this.#try(id, attempt);
     }
     return this.#attempts.size > 0;
   }
@@ -351,6 +357,7 @@ export class Gateway {
     const progress = attempt.answered(from, message);
     if (progress === 'finished') this.#attempts.delete(message.id);
     else if (progress === 'again') attempt.node = '';
+    if (progress !== 'waiting') attempt.timer.cancel();
   }
 
   stop(): void {

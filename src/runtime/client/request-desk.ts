@@ -13,13 +13,12 @@ import type { ClientRequest, LeaderHint, WorkMessage } from '../../protocol/mess
 import { decodeSpec } from '../../protocol/spec-codec.ts';
 import type { NodeContext } from '../context.ts';
 import type { Leader } from '../leader/leader.ts';
+import { SLICE_BYTES } from '../paced-sender.ts';
 import { inTurns } from '../turns.ts';
 import { Assembler } from './assembler.ts';
 import { asksFor, keyUsed, replyAt } from './key-used.ts';
+import { PartQueue } from './part-queue.ts';
 import { specBytesAt } from './spec-bytes.ts';
-
-/** Most bytes in one part of a forwarded request, or of the answer to a read. */
-export const SLICE_BYTES = 1024 * 1024;
 
 const encoder = new TextEncoder();
 
@@ -45,6 +44,9 @@ export class RequestDesk {
   readonly #context: NodeContext;
   readonly #hooks: DeskHooks;
   readonly #assembler = new Assembler(SPEC_BYTES_MAX);
+  /** Submissions do not wait for a merge. */
+  readonly #submits = new PartQueue();
+  readonly #merges = new PartQueue();
   /** Reads that are being answered, by who asked. A long one that is asked for again meanwhile is not begun anew. */
   readonly #answering = new Set<string>();
 
@@ -121,7 +123,8 @@ export class RequestDesk {
       done(unreadable(error));
       return;
     }
-    leader.command(commands, (reply) => {
+    const queue = request.type === 'adopt' ? this.#merges : this.#submits;
+    queue.append(leader, commands, (reply) => {
       if (reply?.type !== 'run' || !reply.duplicate) return done(reply);
       const run = leader.run(reply.run);
       inTurns(
@@ -163,15 +166,12 @@ export class RequestDesk {
         (slice) => jsonInSlices(value, slice),
         (pieces) => {
           const parts = pieces.length;
-          const send = (part: number): void => {
-            const bytes = pieces[part]!;
-            const reply = { ...base, code: '', message: '', part, parts, bytes };
-            const isSent = this.#context.sendWork(from, reply);
-            // A long answer takes its turns: to send a part costs as much as to make it.
-            if (isSent && part + 1 < parts) this.#context.after(0, () => send(part + 1));
-            else this.#answering.delete(key);
-          };
-          send(0);
+          const reply = { ...base, code: '', message: '', parts };
+          this.#context.paced.send(from, {
+            parts,
+            message: (part) => ({ ...reply, part, bytes: pieces[part]! }),
+            ended: () => this.#answering.delete(key),
+          });
         },
       );
     });

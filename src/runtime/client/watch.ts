@@ -5,6 +5,7 @@ import type { Json } from '../../core/cell/types.ts';
 import type { WorkMessage } from '../../protocol/messages.ts';
 import type { ClusterEvent, RunEvent } from '../api.ts';
 import type { NodeContext } from '../context.ts';
+import type { Transfer } from '../paced-sender.ts';
 import type { Routine } from '../routine.ts';
 import { EVERYTHING, newestSequence, type EventFeed, type FeedListener } from './event-feed.ts';
 
@@ -17,12 +18,16 @@ const SERVED_MAX = 1000;
 const EVENTS_PER_MESSAGE = 200;
 /** Messages to one subscriber in one turn: to encode one takes as long as much else. */
 const MESSAGES_PER_TURN = 4;
+/** Messages that wait for one slow subscriber. Beyond that its subscription ends, and its renewal starts a new one. */
+const MESSAGES_WAITING_MAX = 10_000;
 
 interface Served {
   end: () => void;
   renewedAt: number;
   /** An empty list says that this was all so far. */
   readonly queue: Told[];
+  /** The last message that had to wait for the link. */
+  transfer: Transfer | undefined;
   /** Sequence after which it began, the last one sent, and the last one sent before the last renewal. */
   readonly began: number;
   sent: number;
@@ -89,6 +94,7 @@ export class WatchServer {
       end: () => undefined,
       renewedAt: this.#context.now(),
       queue: [],
+      transfer: undefined,
       began,
       sent: began,
       renewed: began,
@@ -96,18 +102,20 @@ export class WatchServer {
     this.#served.set(key, served);
     this.#expiry.wake();
     served.end = this.#feed.watch(run, began, state, (events) => {
-      served.sent = events.at(-1)?.sequence ?? served.sent;
       const parts = Math.max(1, Math.ceil(events.length / EVENTS_PER_MESSAGE));
       const wasEmpty = served.queue.length === 0;
       for (let part = 0; part < parts; part += 1)
         served.queue.push(events.slice(part * EVENTS_PER_MESSAGE, (part + 1) * EVENTS_PER_MESSAGE));
       if (wasEmpty) this.#context.defer(() => this.#flush(from, id, served, key));
+      else if (served.queue.length > MESSAGES_WAITING_MAX) this.#end(key);
     });
   }
 
   #end(key: string): void {
-    this.#served.get(key)?.end();
+    const served = this.#served.get(key);
     this.#served.delete(key);
+    served?.end();
+    served?.transfer?.cancel();
   }
 
   /** Nobody is there to be told; whoever comes back asks again. */
@@ -115,22 +123,32 @@ export class WatchServer {
     for (const key of this.#served.keys()) if (key.startsWith(`${peer} `)) this.#end(key);
   }
 
-  #flush(to: NodeId, id: number, served: Served, key: string): void {
-    if (this.#served.get(key) !== served) return;
-    for (const events of served.queue.splice(0, MESSAGES_PER_TURN)) {
-      if (
-        this.#context.sendWork(to, {
-          type: 'watchEvents',
-          id,
-          events: events as unknown as Json[],
-          gone: false,
-        })
-      )
-        continue;
-      this.#end(key);
-      return;
-    }
-    if (served.queue.length > 0) this.#context.after(0, () => this.#flush(to, id, served, key));
+  /** Sends the first message of the queue, which stays there until the link has taken it, and then the next. */
+  #flush(to: NodeId, id: number, served: Served, key: string, sentInTurn = 0): void {
+    const events = served.queue[0];
+    if (this.#served.get(key) !== served || events === undefined) return;
+    const next = (count: number): void => {
+      served.queue.shift();
+      this.#flush(to, id, served, key, count);
+    };
+    const transfer = this.#context.paced.send(to, {
+      parts: 1,
+      message: () => ({
+        type: 'watchEvents',
+        id,
+        events: events as unknown as Json[],
+        gone: false,
+      }),
+      ended: (isSent) => {
+        if (this.#served.get(key) !== served) return;
+        if (!isSent) return this.#end(key);
+        served.sent = events.at(-1)?.sequence ?? served.sent;
+        if (served.queue.length > 1 && sentInTurn + 1 >= MESSAGES_PER_TURN)
+          this.#context.after(0, () => next(0));
+        else next(sentInTurn + 1);
+      },
+    });
+    if (transfer.state === 'sending') served.transfer = transfer;
   }
 
   /** @returns whether anybody is served still. */

@@ -4,10 +4,12 @@ import type { Reply } from '../../core/cell/types.ts';
 import type { CellSighting, ClientRequest, WorkMessage } from '../../protocol/messages.ts';
 import { forward } from '../client/forward.ts';
 import type { NodeContext } from '../context.ts';
+import { slowLinkMs, type Transfer } from '../paced-sender.ts';
 
 /** Before a request is sent again, maybe to another leader; and for all that is on its way, as a slow line takes it. */
 const ATTEMPT_MS = 1000;
-const LINE_BYTES_PER_MS = 100;
+/** A large request that was sent whole this many times without an answer is given up. */
+const LARGE_SENDS_MAX = 2;
 /** While nobody can be asked. */
 const RETRY_MS = 100;
 /** Without any answer to anything the other cell is taken for gone. */
@@ -27,13 +29,18 @@ interface Errand {
   node: NodeId | '';
   /** Until then it waits for an answer. */
   until: number;
+  transfer: Transfer | undefined;
+  /** The most slices that any attempt has sent. */
+  partsSent: number;
+  /** How many attempts have sent all slices of a large request. */
+  largeSends: number;
 }
 
 export class Envoy {
   readonly #context: NodeContext;
   readonly #hooks: EnvoyHooks;
   readonly #errands = new Map<number, Errand>();
-  /** When each cell answered anything, or was first asked. */
+  /** When each cell was first asked, or last answered or accepted new slices. */
   readonly #heardAt = new Map<CellId, number>();
 
   constructor(context: NodeContext, hooks: EnvoyHooks) {
@@ -51,7 +58,17 @@ export class Envoy {
     const id = this.#hooks.newId();
     const isFirst = [...this.#errands.values()].every((other) => other.cell !== cell);
     if (isFirst) this.#heardAt.set(cell, this.#context.now());
-    this.#errands.set(id, { cell, request, bytes, done, node: '', until: 0 });
+    this.#errands.set(id, {
+      cell,
+      request,
+      bytes,
+      done,
+      node: '',
+      until: 0,
+      transfer: undefined,
+      partsSent: 0,
+      largeSends: 0,
+    });
     this.#try(id);
   }
 
@@ -61,21 +78,32 @@ export class Envoy {
     const { cell, request, bytes, done } = errand;
     const now = this.#context.now();
     const { leader = '' } = this.#hooks.leaderOf(cell) ?? {};
-    const { transport } = this.#context.ports;
+    const isReachable = leader !== '' && this.#context.ports.transport.isConnected(leader);
+    const { transfer } = errand;
+    if (transfer !== undefined && transfer.parts > 1 && transfer.partsSent > errand.partsSent) {
+      errand.partsSent = transfer.partsSent;
+      this.#heardAt.set(cell, now);
+    }
     const isAwaited =
-      now < errand.until &&
-      leader !== '' &&
-      errand.node === leader &&
-      transport.isConnected(leader);
+      now < errand.until && errand.node === leader && isReachable && transfer?.state !== 'lost';
     if (!isAwaited) {
-      if (now - (this.#heardAt.get(cell) ?? now) >= PATIENCE_MS + this.#underWayMs(cell)) {
+      transfer?.cancel();
+      errand.transfer = undefined;
+      if (transfer !== undefined && transfer.parts > 1 && transfer.partsSent === transfer.parts)
+        errand.largeSends += 1;
+      const patienceMs = PATIENCE_MS + (isReachable ? this.#underWayMs(cell) : 0);
+      const silentMs = now - (this.#heardAt.get(cell) ?? now);
+      if (silentMs >= patienceMs || errand.largeSends >= LARGE_SENDS_MAX) {
         this.#errands.delete(id);
         done(undefined);
         return;
       }
-      const isSent = leader !== '' && forward(this.#context, leader, { id, cell, request }, bytes);
+      if (isReachable)
+        errand.transfer = forward(this.#context, leader, { id, cell, request }, bytes);
+      const isSent = (errand.transfer?.state ?? 'lost') !== 'lost';
       errand.node = isSent ? leader : '';
-      errand.until = isSent ? now + ATTEMPT_MS + this.#underWayMs(cell) : 0;
+      // The payload has to cross the link, and then the links between the members of the other cell.
+      errand.until = isSent ? now + ATTEMPT_MS + 2 * this.#underWayMs(cell) : 0;
     }
     this.#context.after(errand.node === '' ? RETRY_MS : ATTEMPT_MS, () => this.#try(id));
   }
@@ -85,7 +113,7 @@ export class Envoy {
     let bytes = 0;
     for (const errand of this.#errands.values())
       if (errand.cell === cell) bytes += errand.bytes.length;
-    return bytes / LINE_BYTES_PER_MS;
+    return slowLinkMs(bytes);
   }
 
   /** @returns whether it was this node's errand that is answered. */
@@ -96,10 +124,12 @@ export class Envoy {
     // Who does not lead there says null: the next try asks whoever does.
     if (message.reply === null) {
       errand.until = 0;
+      errand.transfer?.cancel();
       return true;
     }
     this.#heardAt.set(errand.cell, this.#context.now());
     this.#errands.delete(message.id);
+    errand.transfer?.cancel();
     errand.done(message.reply);
     return true;
   }

@@ -29,9 +29,11 @@ import { encodeSpec } from '../../protocol/spec-codec.ts';
 import type { AssignItem } from '../../protocol/messages.ts';
 import { LEVEL } from '../../core/cell/level.ts';
 import type { NodeContext } from '../context.ts';
+import { SLICE_BYTES, sliceCount, sliceOf, slowLinkMs } from '../paced-sender.ts';
 import type { SoftSession } from './leader-sessions.ts';
 
-const SPEC_SLICE_BYTES = 1024 * 1024;
+/** What the transport may still hold of a specification whose last slice is queued. */
+const SPEC_IN_FLIGHT_BYTES_MAX = 768 * 1024;
 /**
  * Bounds of one message: how many claims, and how many bytes of inputs unless a single claim has
  * more.
@@ -88,10 +90,12 @@ export class Assigner {
     const { run } = module;
     if (
       session.node !== this.#context.self &&
-      !session.specs.has(run.number) &&
+      (session.specs.get(run.number)?.state ?? 'lost') === 'lost' &&
       !this.#sendSpec(session, run.number, module)
     )
       return;
+    // A claim that still waits for the link is not queued a second time.
+    if (session.assigned.get(fence) === Infinity) return;
     session.assigned.set(fence, this.#context.now());
     const spec = specOf(module);
     const needs = spec.needs.map((need) => {
@@ -129,10 +133,19 @@ export class Assigner {
       );
       return;
     }
-    if (this.#queues.size === 0) this.#context.defer(() => this.#flush());
+    if (this.#queues.size === 0) this.#context.defer(() => this.#flush(state));
     const queue = this.#queues.get(session);
     if (queue === undefined) this.#queues.set(session, [{ item, inputBytes }]);
     else queue.push({ item, inputBytes });
+  }
+
+  /** A worker lacks this specification. It is sent again with the next claim, unless it may still be arriving. */
+  specMissed(session: SoftSession, run: RunNumber): void {
+    const transfer = session.specs.get(run);
+    if (transfer === undefined || transfer.state === 'sending') return;
+    const inFlight = Math.min(SPEC_IN_FLIGHT_BYTES_MAX, (transfer.parts - 1) * SLICE_BYTES);
+    if (this.#context.now() - transfer.progressAt >= slowLinkMs(inFlight))
+      session.specs.delete(run);
   }
 
   #sendSpec(session: SoftSession, run: RunNumber, module: ModuleRecord): boolean {
@@ -142,21 +155,22 @@ export class Assigner {
       this.#encoded = { spec, level, bytes: encodeSpec(specAtLevel(spec, level)) };
     }
     const { bytes } = this.#encoded;
-    for (let offset = 0; offset < bytes.length; offset += SPEC_SLICE_BYTES) {
-      const slice = bytes.subarray(offset, offset + SPEC_SLICE_BYTES);
-      const sent = this.#context.sendWork(session.node, {
+    const { runId } = module.run;
+    const transfer = this.#context.paced.send(session.node, {
+      parts: sliceCount(bytes),
+      message: (part) => ({
         type: 'runSpec',
         cell: this.#cell,
         run,
-        runId: module.run.runId,
-        offset,
+        runId,
+        offset: part * SLICE_BYTES,
         total: bytes.length,
-        bytes: slice,
-      });
-      if (!sent) return false; // the next keepalive finds the claim unassigned
-    }
-    session.specs.add(run);
-    return true;
+        bytes: sliceOf(bytes, part),
+      }),
+    });
+    session.specs.set(run, transfer);
+    // If it is lost, the next keepalive finds the claim unassigned.
+    return transfer.state !== 'lost';
   }
 
   #levelOf(node: NodeId): number {
@@ -164,18 +178,12 @@ export class Assigner {
     return node === self ? LEVEL : ports.transport.levelOf(node);
   }
 
-  #flush(): void {
+  #flush(state: CellState): void {
     for (const [session, assignments] of this.#queues) {
       let items: AssignItem[] = [];
       let bytes = 0;
       const send = (): void => {
-        if (items.length > 0)
-          this.#context.sendWork(session.node, {
-            type: 'assign',
-            cell: this.#cell,
-            session: session.id,
-            items,
-          });
+        if (items.length > 0) this.#sendClaims(state, session, items);
         items = [];
         bytes = 0;
       };
@@ -188,6 +196,23 @@ export class Assigner {
       send();
     }
     this.#queues.clear();
+  }
+
+  #sendClaims(state: CellState, session: SoftSession, all: readonly AssignItem[]): void {
+    for (const { fence } of all) session.assigned.set(fence, Infinity);
+    this.#context.paced.send(session.node, {
+      parts: 1,
+      message: () => {
+        // A `stop` does not wait for the link, so a claim that has ended meanwhile must not follow it.
+        const claims = state.sessions.get(session.id)?.claims;
+        const items = all.filter(({ fence }) => claims?.has(fence));
+        if (items.length === 0) return undefined;
+        return { type: 'assign', cell: this.#cell, session: session.id, items };
+      },
+      ended: () => {
+        for (const { fence } of all) session.assigned.set(fence, this.#context.now());
+      },
+    });
   }
 }
 

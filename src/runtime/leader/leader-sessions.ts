@@ -6,6 +6,7 @@ import type { Fence, MemberId, NodeId, RunNumber, SessionId } from '../../core/l
 import type { CellState } from '../../core/cell/state.ts';
 import type { RunningClaim } from '../../core/cell/types.ts';
 import type { WorkMessage } from '../../protocol/messages.ts';
+import type { Transfer } from '../paced-sender.ts';
 
 export interface SoftSession {
   readonly id: SessionId;
@@ -20,8 +21,8 @@ export interface SoftSession {
   /** How fast the node receives files, as it measured it; 0 before that. */
   receiveBytesPerSecond: number;
   addresses: readonly string[];
-  /** Runs whose specification was sent on this connection. */
-  readonly specs: Set<RunNumber>;
+  /** The transfers of run specifications on this connection, complete or not. */
+  readonly specs: Map<RunNumber, Transfer>;
   /** When the last connection to the node closed; undefined while there is one. */
   downSince: number | undefined;
   /**
@@ -86,7 +87,7 @@ export class LeaderSessions {
       load: 0,
       receiveBytesPerSecond: 0,
       addresses: [],
-      specs: new Set(),
+      specs: new Map(),
       downSince: undefined,
       clockAheadMs: undefined,
       released: false,
@@ -125,7 +126,10 @@ export class LeaderSessions {
 
   /** A run has ended, so no node needs its specification any more. */
   forgetRun(run: RunNumber): void {
-    for (const session of this.#sessions.values()) session.specs.delete(run);
+    for (const { specs } of this.#sessions.values()) {
+      specs.get(run)?.cancel();
+      specs.delete(run);
+    }
   }
 
   /** Takes over what a node says of itself in a keepalive. */

@@ -381,8 +381,9 @@ export class Leader {
     }
     if (claims.length === 0) return;
     if (message.needSpec) {
+      for (const run of new Set(claims.map((claim) => claim.run)))
+        this.#assigner.specMissed(session, run);
       for (const claim of claims) {
-        session.specs.delete(claim.run);
         const module = record?.claims.get(claim.fence);
         // Something that the module needs may be being made again. Then it cannot begin, and the
         // next keepalive hands it back.

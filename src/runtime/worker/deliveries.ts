@@ -13,6 +13,8 @@ type Message<T extends WorkMessage['type']> = Omit<Extract<WorkMessage, { type: 
 
 export interface DeliveriesHooks extends Omit<AwaitingCopiesHooks, 'send'> {
   send(message: Message<'results'> | Message<'checkpoint'>): void;
+  /** Whether the link to the leader is backed up. */
+  isCongested(): boolean;
 }
 
 export class Deliveries {
@@ -27,8 +29,10 @@ export class Deliveries {
 
   constructor(context: NodeContext, hooks: DeliveriesHooks) {
     this.#hooks = hooks;
-    this.#outbox = new ResultOutbox(context, (items, id) =>
-      hooks.send({ type: 'results', id, items }),
+    this.#outbox = new ResultOutbox(
+      context,
+      (items, id) => hooks.send({ type: 'results', id, items }),
+      () => hooks.isCongested(),
     );
     this.#awaitingCopies = new AwaitingCopies(context, {
       requests: hooks.requests,

@@ -18,6 +18,7 @@ const RESEND_AFTER_MS = 1000;
 export class ResultOutbox {
   readonly #context: NodeContext;
   readonly #send: (items: readonly ResultItem[], id: number) => void;
+  readonly #isCongested: () => boolean;
   #fresh: ResultItem[] = [];
   readonly #sent = new Map<number, { readonly items: readonly ResultItem[]; at: number }>();
   readonly #fences = new Map<Fence, ResultItem>();
@@ -25,7 +26,13 @@ export class ResultOutbox {
   #id: number;
   #flushing = false;
 
-  constructor(context: NodeContext, send: (items: readonly ResultItem[], id: number) => void) {
+  /** @param isCongested whether the link to the leader is backed up, so that an unanswered message may not have left yet. */
+  constructor(
+    context: NodeContext,
+    send: (items: readonly ResultItem[], id: number) => void,
+    isCongested: () => boolean,
+  ) {
+    this.#isCongested = isCongested;
     this.#context = context;
     this.#id = context.firstId();
     this.#send = send;
@@ -123,6 +130,7 @@ export class ResultOutbox {
     const now = this.#context.now();
     for (const [id, message] of this.#sent) {
       if (now - message.at < RESEND_AFTER_MS) continue;
+      if (this.#isCongested()) break;
       message.at = now;
       this.#send(message.items, id);
     }

@@ -31,7 +31,8 @@ type Session =
     }
   | { readonly state: 'open'; readonly id: SessionId };
 
-export interface WorkerHooks extends Omit<DeliveriesHooks, 'send' | 'waits'>, ExecutionsHooks {
+export interface WorkerHooks
+  extends Omit<DeliveriesHooks, 'send' | 'waits' | 'isCongested'>, ExecutionsHooks {
   readonly inputs: Pick<InputGate, 'start' | 'cancel' | 'fenced' | 'fetching'>;
   receiveBytesPerSecond(): number;
   /** Takes in where the leader is, as another node says. */
@@ -95,6 +96,7 @@ export class Worker {
       others: () => hooks.others(),
       waits: () => this.#keepalive(),
       send,
+      isCongested: () => this.#leader !== '' && context.paced.isCongested(this.#leader),
     });
     this.#executions = new Executions({
       context,

@@ -1,0 +1,83 @@
+/**
+ * A run that is larger than the queue of a channel is submitted through a follower, and later merges into another cell. The
+ * link needs longer for it than a request waits before it is sent again, and yet the run crosses the link once per purpose.
+ */
+import type { ModuleSpec } from '../../src/core/cell/types.ts';
+import type { SimNode } from '../sim-node.ts';
+import { CHANNEL_QUEUE_BYTES_MAX } from '../network-options.ts';
+import { modulesOf } from '../stage.ts';
+import type { Scenario } from './scenario.ts';
+import type { Scene } from './scene.ts';
+
+const BALLAST_LENGTH = 30_000;
+const BALLASTS_PER_MODULE = 100;
+const MODULES = Math.ceil(CHANNEL_QUEUE_BYTES_MAX / BALLAST_LENGTH / BALLASTS_PER_MODULE);
+const RUN_BYTES = MODULES * BALLASTS_PER_MODULE * BALLAST_LENGTH;
+
+export const largeRun: Scenario = {
+  name: 'large-run',
+  number: 'near',
+  tells: 'a run of 9 MB is submitted through a follower and merges, over a slow link',
+  proof: { mutants: ['no-back-pressure'], invariants: ['L20'] },
+  scenery: { nodes: 2, takeover: 'two', network: { bytesPerMs: 2000 } },
+  play(scene) {
+    const first = scene.newLeader();
+    const [second] = scene.others(first) as [SimNode];
+    const sentBytes = countWork(scene, second);
+    const demandSentOnce = (before: number): void =>
+      scene.demand(
+        'L20',
+        sentBytes() - before < 1.1 * RUN_BYTES,
+        `${second.name} sent ${sentBytes() - before} bytes for a run of ${RUN_BYTES}`,
+      );
+    const key = scene.submit(largeModules(), { node: second });
+    scene.demandWithin('L2', 20_000, () => scene.runIdOf(key) !== undefined, 'it is not accepted');
+    demandSentOnce(0);
+    scene.demandSuccess(key, 20_000);
+    scene.run(1000);
+
+    scene.isolate(first);
+    scene.demandTakeover(second);
+    // The cell of the second machine is the merge target, so the first one sends its run.
+    const other = scene.submit(largeModules(), { node: first });
+    scene.run(5000);
+    const mergedBytes = countWork(scene, first);
+    scene.healAll();
+    scene.demandWithin(
+      'L12',
+      30_000,
+      () => first.runtime?.cell === second.runtime?.cell,
+      'they do not become one cluster',
+    );
+    scene.demand(
+      'L20',
+      mergedBytes() > RUN_BYTES && mergedBytes() < 1.1 * RUN_BYTES,
+      `the merge took ${mergedBytes()} bytes for a run of ${RUN_BYTES}`,
+    );
+    scene.demandSuccess(other, 20_000);
+  },
+};
+
+/** Every text is different, because equal texts are encoded once. */
+function largeModules(): ModuleSpec[] {
+  return modulesOf(MODULES, { kind: 'ok', durationMs: 10 }).map((module, at) => ({
+    ...module,
+    env: Object.fromEntries(
+      Array.from({ length: BALLASTS_PER_MODULE }, (_, each) => [
+        `BALLAST_${each}`,
+        `${at} ${each}`.padEnd(BALLAST_LENGTH, '.'),
+      ]),
+    ),
+  }));
+}
+
+/** @returns a function that gives the bytes which this node has sent on the work channel since this call. */
+function countWork({ cluster: { network } }: Scene, node: SimNode): () => number {
+  const { onSend } = network;
+  let count = 0;
+  network.onSend = (from, to, channel, bytes) => {
+    onSend?.(from, to, channel, bytes);
+    if (from === node.id && channel === 'work') count += bytes.length;
+  };
+  return () => count;
+}

@@ -1,0 +1,201 @@
+/**
+ * Sends large payloads on the work channel with back-pressure (PROTOCOL §2). A payload is a sequence of messages, and the
+ * next one is queued only while little is waiting for that peer. The channel's queue therefore never overflows, and
+ * keepalives and results, which are sent directly, wait behind one window at most.
+ */
+import type { NodeId } from '../core/lib/ids.ts';
+import { mutant } from '../core/lib/mutants.ts';
+import type { Timer } from '../ports/clock.ts';
+import type { WorkMessage } from '../protocol/messages.ts';
+import type { NodeContext } from './context.ts';
+
+/** The payload of one message of a transfer. */
+export const SLICE_BYTES = 64 * 1024;
+/** The next message is queued while less than this is waiting for the peer. */
+const WINDOW_BYTES = 2 * SLICE_BYTES;
+/** Transfers of several messages that share a link at a time. The receiver holds an incomplete payload for each. */
+const INTERLEAVED_MAX = 4;
+/** Bounds of the interval at which a full window is checked. It doubles while the link accepts nothing. */
+const POLL_MS_MIN = 1;
+const POLL_MS_MAX = 32;
+/** The slowest link that timeouts allow for: 0.8 Mbit/s. */
+const SLOW_LINK_BYTES_PER_MS = 100;
+
+/** The time that the slowest supported link needs for this many bytes. */
+export function slowLinkMs(bytes: number): number {
+  return bytes / SLOW_LINK_BYTES_PER_MS;
+}
+
+/** The number of messages that a payload takes. An empty payload takes one. */
+export function sliceCount(bytes: Uint8Array): number {
+  return Math.max(1, Math.ceil(bytes.length / SLICE_BYTES));
+}
+
+export function sliceOf(bytes: Uint8Array, part: number): Uint8Array {
+  return bytes.subarray(part * SLICE_BYTES, (part + 1) * SLICE_BYTES);
+}
+
+export interface Payload {
+  readonly parts: number;
+  /** Builds a message when its turn comes. A message that is no longer needed is `undefined`. */
+  message(part: number): WorkMessage | undefined;
+  /** Called once, when the last message is queued or the transfer fails. This may happen before `send` returns. */
+  ended?(isSent: boolean): void;
+}
+
+export interface Transfer {
+  /** `lost`: it was cancelled, a message was refused, or the connection has closed since it began. */
+  readonly state: 'sending' | 'sent' | 'lost';
+  readonly parts: number;
+  readonly partsSent: number;
+  /** When it last advanced, in monotonic ms. While it waits for its turn, the progress of those ahead of it counts. */
+  readonly progressAt: number;
+  cancel(): void;
+}
+
+/** The transfers over one connection. */
+interface Link {
+  /** These take turns, one message each. */
+  readonly active: Set<Outgoing>;
+  /** These have several messages and wait for one of the `INTERLEAVED_MAX` places. */
+  readonly waiting: Set<Outgoing>;
+  interleaved: number;
+  progressAt: number;
+  pollMs: number;
+  timer: Timer | undefined;
+  isPumping: boolean;
+  isClosed: boolean;
+}
+
+class Outgoing implements Transfer {
+  readonly parts: number;
+  partsSent = 0;
+  /** Released at the end, because callers keep the transfer for longer than they need its bytes. */
+  payload: Payload | undefined;
+  readonly #link: Link;
+  #sentAt: number | undefined;
+
+  constructor(link: Link, payload: Payload) {
+    this.#link = link;
+    this.payload = payload;
+    this.parts = payload.parts;
+  }
+
+  get state(): Transfer['state'] {
+    if (this.payload !== undefined) return 'sending';
+    return this.#sentAt === undefined || this.#link.isClosed ? 'lost' : 'sent';
+  }
+
+  get progressAt(): number {
+    return this.#sentAt ?? this.#link.progressAt;
+  }
+
+  cancel(): void {
+    this.end(false);
+  }
+
+  end(isSent: boolean): void {
+    const { payload } = this;
+    if (payload === undefined) return;
+    this.payload = undefined;
+    const link = this.#link;
+    if (isSent) this.#sentAt = link.progressAt;
+    link.waiting.delete(this);
+    if (link.active.delete(this) && this.parts > 1) link.interleaved -= 1;
+    payload.ended?.(isSent);
+  }
+}
+
+export class PacedSender {
+  readonly #context: NodeContext;
+  readonly #links = new Map<NodeId, Link>();
+
+  constructor(context: NodeContext) {
+    this.#context = context;
+  }
+
+  /** Queues at once what fits into the window. Payloads of a single message leave in the order of the calls. */
+  send(to: NodeId, payload: Payload): Transfer {
+    const link = this.#linkTo(to);
+    if (link.active.size + link.waiting.size === 0) link.progressAt = this.#context.now();
+    const transfer = new Outgoing(link, payload);
+    (payload.parts > 1 ? link.waiting : link.active).add(transfer);
+    if (link.timer === undefined) this.#pump(to, link);
+    if (!this.#context.isThere(to)) this.peerDown(to);
+    return transfer;
+  }
+
+  /** Whether more is waiting for this peer than transfers alone explain. A resend would only add to it. */
+  isCongested(to: NodeId): boolean {
+    return this.#context.ports.transport.queued(to, 'work') > 2 * WINDOW_BYTES;
+  }
+
+  /** Messages in flight are lost with the connection, so its transfers cannot continue on the next one. */
+  peerDown(peer: NodeId): void {
+    const link = this.#links.get(peer);
+    if (link === undefined) return;
+    this.#links.delete(peer);
+    link.isClosed = true;
+    link.timer?.cancel();
+    for (const transfer of [...link.active, ...link.waiting]) transfer.cancel();
+  }
+
+  #linkTo(to: NodeId): Link {
+    const link = this.#links.get(to) ?? {
+      active: new Set(),
+      waiting: new Set(),
+      interleaved: 0,
+      progressAt: 0,
+      pollMs: POLL_MS_MIN,
+      timer: undefined,
+      isPumping: false,
+      isClosed: false,
+    };
+    this.#links.set(to, link);
+    return link;
+  }
+
+  #pump(to: NodeId, link: Link): void {
+    if (link.isPumping) return;
+    link.isPumping = true;
+    let next = nextOf(link);
+    for (; next !== undefined && this.#hasCapacity(to); next = nextOf(link))
+      this.#sendNext(to, link, next);
+    link.isPumping = false;
+    if (next === undefined) return;
+    link.timer = this.#context.after(link.pollMs, () => {
+      link.timer = undefined;
+      link.pollMs = Math.min(POLL_MS_MAX, 2 * link.pollMs);
+      this.#pump(to, link);
+    });
+  }
+
+  #hasCapacity(to: NodeId): boolean {
+    const { ports, init } = this.#context;
+    return (
+      ports.transport.queued(to, 'work') < WINDOW_BYTES || mutant(init, 'no-back-pressure') === true
+    );
+  }
+
+  #sendNext(to: NodeId, link: Link, transfer: Outgoing): void {
+    const message = transfer.payload!.message(transfer.partsSent);
+    if (message !== undefined && !this.#context.sendWork(to, message)) return transfer.end(false);
+    link.progressAt = this.#context.now();
+    link.pollMs = POLL_MS_MIN;
+    transfer.partsSent += 1;
+    if (transfer.partsSent === transfer.parts) return transfer.end(true);
+    link.active.delete(transfer);
+    link.active.add(transfer);
+  }
+}
+
+/** Admits waiting transfers to the free places, and returns the transfer whose turn it is. */
+function nextOf(link: Link): Outgoing | undefined {
+  for (const transfer of link.waiting) {
+    if (link.interleaved >= INTERLEAVED_MAX) break;
+    link.waiting.delete(transfer);
+    link.active.add(transfer);
+    link.interleaved += 1;
+  }
+  return link.active.values().next().value;
+}
