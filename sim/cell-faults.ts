@@ -10,6 +10,10 @@ import type { SimNode } from './sim-node.ts';
 const APART_MS = [12_000, 40_000] as const;
 /** From the first word of a merge to its end. */
 const MERGE_MS_MAX = 300;
+/** From the end of a merge until the joining node has the new log. */
+const JOIN_MS_MAX = 100;
+/** The share of joins that are broken off. Few joins happen while there are faults, so every seed breaks some. */
+const JOIN_BREAK_RATE = 0.6;
 const BROKEN_OFF_MEAN_MS = 5000;
 
 /** The paths between those that begin as two clusters. */
@@ -47,6 +51,9 @@ export class CellFaults {
       );
     cluster.onNote = (node, { event }) => {
       if (event === 'cell-succeeded') this.#bench.count('parted');
+      const isJoining = event === 'cell-joining' && node.runtime?.host.previous !== undefined;
+      if (isJoining && random.chance(JOIN_BREAK_RATE))
+        this.#bench.after(random.scale(1, JOIN_MS_MAX), () => this.#breakOffJoin(node));
       if (event !== 'cell-moving') return;
       this.#bench.count('merges');
       if (random.chance(this.#mix.breakRate))
@@ -107,6 +114,26 @@ export class CellFaults {
     if (victim !== undefined) return this.#kill(victim, ms);
     const ids = (nodes: readonly SimNode[]) => nodes.map(({ id }) => id);
     this.#cut(bothWays(ids(cluster.nodes.filter((n) => !others.includes(n))), ids(others)), ms);
+  }
+
+  /** The joining node loses power or its network, or its new leader dies, for long enough that it has to continue alone. */
+  #breakOffJoin(joiner: SimNode): void {
+    const { cluster, random } = this.#bench;
+    if (this.#bench.remainingMs() <= 0) return;
+    const others = cluster.nodes.filter((node) => node !== joiner);
+    const senior = cluster.leader(others.filter((n) => n.runtime?.cell === joiner.runtime?.cell));
+    const ms = random.between(...APART_MS);
+    this.#bench.count('joinsBrokenOff');
+    if (senior !== undefined && random.chance(0.5)) this.#kill(senior, ms);
+    else
+      this.#cut(
+        bothWays(
+          [joiner.id],
+          others.map(({ id }) => id),
+        ),
+        ms,
+      );
+    if (random.chance(0.3)) this.#kill(joiner, random.exponential(BROKEN_OFF_MEAN_MS));
   }
 
   #vouch(): boolean | 'nothing' {

@@ -212,7 +212,7 @@ export class Cluster {
     const mutants = node.mutants ?? this.init.mutants;
     if (mutants?.has('damage-cut') === true) cutDamage(node.disk.platter);
     const { probe } = this.checkers;
-    const disk = new ProcessDisk(node.disk, process, () => this.checkers.dropping(node));
+    const disk = new ProcessDisk(node.disk, process, (step) => this.checkers.logStep(node, step));
     const runtime = new NodeRuntime({
       ports: {
         clock: process,

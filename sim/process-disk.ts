@@ -3,20 +3,22 @@
  * the process hears of it when it runs again, and never after its death.
  */
 import { storeInSteps, type Disk, type DiskDone, type DiskRoom } from '../src/ports/disk.ts';
-import { DROPPED_FILE } from '../src/runtime/storage/names.ts';
+import { DROPPED_FILE, LEAVING_FILE, PREVIOUS_FILE } from '../src/runtime/storage/names.ts';
 import type { SimDisk } from './disk.ts';
 import type { Process } from './kernel.ts';
+
+/** What a process begins to do with its log: remove it, keep it as the previous one, or remove the previous one. */
+export type LogStep = 'dropping' | 'settingAside' | 'releasing';
 
 export class ProcessDisk implements Disk {
   readonly #disk: SimDisk;
   readonly #process: Process;
-  readonly #onDropping: () => void;
+  readonly #onStep: (step: LogStep) => void;
 
-  /** @param onDropping the process begins to remove its log. */
-  constructor(disk: SimDisk, process: Process, onDropping: () => void = () => undefined) {
+  constructor(disk: SimDisk, process: Process, onStep: (step: LogStep) => void = () => undefined) {
     this.#disk = disk;
     this.#process = process;
-    this.#onDropping = onDropping;
+    this.#onStep = onStep;
   }
 
   list(): string[] {
@@ -28,7 +30,7 @@ export class ProcessDisk implements Disk {
   }
 
   writeAt(name: string, offset: number, bytes: Uint8Array, done: DiskDone): void {
-    if (name === DROPPED_FILE) this.#onDropping();
+    if (name === DROPPED_FILE) this.#onStep('dropping');
     this.#disk.writeAt(name, offset, bytes, this.#inProcess(done));
   }
 
@@ -45,11 +47,13 @@ export class ProcessDisk implements Disk {
   }
 
   rename(from: string, to: string, done: DiskDone): void {
-    if (to === DROPPED_FILE) this.#onDropping();
+    if (to === DROPPED_FILE) this.#onStep('dropping');
+    if (to === LEAVING_FILE) this.#onStep('settingAside');
     this.#disk.rename(from, to, this.#inProcess(done));
   }
 
   remove(name: string, done: DiskDone): void {
+    if (name === PREVIOUS_FILE) this.#onStep('releasing');
     this.#disk.remove(name, this.#inProcess(done));
   }
 

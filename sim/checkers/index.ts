@@ -6,6 +6,7 @@ import type { Entry } from '../../src/core/raft/types.ts';
 import type { RaftEnvelope } from '../../src/protocol/raft-codec.ts';
 import type { Probe } from '../../src/runtime/init.ts';
 import type { Ledger } from '../ledger.ts';
+import type { LogStep } from '../process-disk.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';
 import { AgeChecker } from './ages.ts';
 import { ClaimChecker } from './claims.ts';
@@ -82,7 +83,7 @@ export class Checkers {
     this.housekeeping = new HousekeepingChecker(report);
     this.conditions = new ConditionChecker(report);
     this.policies = new PolicyChecker(report, ledger, conditions);
-    this.keeping = new KeepingChecker(report);
+    this.keeping = new KeepingChecker(report, () => conditions.now());
     this.leases = new LeaseChecker(report, conditions);
     this.quorums = new QuorumChecker(report, this.logs, nodeOf);
     this.levels = new LevelChecker(report, nodeOf);
@@ -187,8 +188,9 @@ export class Checkers {
     for (const checker of this.#calls.removing) checker.removing(node, cid);
   }
 
-  dropping(node: NodeView): void {
-    for (const checker of this.#calls.dropping) checker.dropping(node);
+  logStep(node: NodeView, step: LogStep): void {
+    if (step !== 'dropping') this.keeping[step](node);
+    else for (const checker of this.#calls.dropping) checker.dropping(node);
   }
 
   crashed(node: NodeView): void {

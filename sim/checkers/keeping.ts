@@ -1,6 +1,11 @@
-/** S37: nobody gives up a log with accepted runs unless another disk has all of them. */
+/**
+ * S37: nobody gives up a log with accepted runs unless another disk has all of them. A node whose cell was merged keeps its log
+ * until its disk holds the import, or until it has been a worker without a log for a minute.
+ */
 import { findRun } from '../../src/core/cell/accessors.ts';
 import type { CellId, LogIndex, RunId, Term } from '../../src/core/lib/ids.ts';
+import { PREVIOUS_LOG_KEPT_MS } from '../../src/runtime/cluster/transit.ts';
+import { DRIFT_MAX } from '../faults.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';
 
 export class KeepingChecker implements Checker {
@@ -13,14 +18,35 @@ export class KeepingChecker implements Checker {
   readonly #taken = new Set<CellId>();
   /** Whose log each disk holds, also when its files do not say so any more. */
   readonly #cells = new Map<NodeView, CellId>();
+  /** The newest entry by which each cell was imported, by the importing cell. */
+  readonly #imports = new Map<
+    CellId,
+    Map<CellId, { readonly index: LogIndex; readonly term: Term }>
+  >();
+  /** Running nodes that have seen their cell close with runs, and have not set its log aside. */
+  readonly #merged = new Set<NodeView>();
+  /** The previous log that each disk keeps, and since when. */
+  readonly #previous = new Map<NodeView, { readonly cell: CellId | ''; readonly since: number }>();
+  /** Cells whose log some disk has continued under a new name. */
+  readonly #continued = new Set<CellId>();
+  readonly #now: () => number;
 
-  constructor(report: Report) {
+  constructor(report: Report, now: () => number = () => 0) {
     this.#report = report;
+    this.#now = now;
   }
 
   applied({ node, cell, entry: { index, term }, command, events, first }: Applied): void {
+    const before = this.#cells.get(node) ?? cell;
+    if (before !== cell) this.#continued.add(before);
     this.#cells.set(node, cell);
+    if (node.replica?.state.established === true && events.some(({ type }) => type === 'closed'))
+      this.#merged.add(node);
     if (!first) return;
+    if (command?.type === 'adopt') {
+      const imports = this.#imports.get(cell) ?? new Map();
+      this.#imports.set(cell, imports.set(command.cell, { index, term }));
+    }
     // From `move` on nothing is accepted; whoever has all may be down by the time of `close`.
     if (command?.type === 'adopt' && this.#hasTaken(node, command.cell))
       this.#taken.add(command.cell);
@@ -38,6 +64,7 @@ export class KeepingChecker implements Checker {
 
   /** Its disk holds what that of `source` does, or nothing. */
   diskReplaced(node: NodeView, source: NodeView | undefined): void {
+    this.#previous.delete(node);
     const cell = source && this.#cells.get(source);
     if (cell === undefined) this.#cells.delete(node);
     else this.#cells.set(node, cell);
@@ -48,7 +75,35 @@ export class KeepingChecker implements Checker {
     return this.#cells.get(node) === cell && this.#newest.has(cell);
   }
 
+  /** The disk may be damaged or replaced before the next start, and then has no log to keep. */
+  crashed(node: NodeView): void {
+    this.#merged.delete(node);
+  }
+
+  /** The node keeps its log as the previous one. */
+  settingAside(node: NodeView): void {
+    this.#merged.delete(node);
+    this.#previous.set(node, { cell: this.#cells.get(node) ?? '', since: this.#now() });
+  }
+
+  /** The node removes its previous log. */
+  releasing(node: NodeView): void {
+    const previous = this.#previous.get(node);
+    this.#previous.delete(node);
+    if (previous === undefined) return;
+    if (this.#now() - previous.since >= PREVIOUS_LOG_KEPT_MS * (1 - DRIFT_MAX)) return;
+    const log = node.synced(previous.cell as CellId);
+    const imported = this.#imports.get(log.cell as CellId)?.get(previous.cell as CellId);
+    if (imported === undefined ? log.lastIndex === 0 : !log.holds(imported.index, imported.term))
+      this.#report(
+        'S37',
+        `${node.name} removes its previous log before the new one is on its disk`,
+      );
+  }
+
   dropping(node: NodeView): void {
+    if (this.#merged.delete(node) && !this.#previous.has(node))
+      this.#report('S37', `${node.name} wipes its log before it has that of the merge target`);
     const cell = this.#cells.get(node);
     const newest = cell === undefined ? undefined : this.#newest.get(cell);
     if (cell === undefined || newest === undefined) return;
@@ -57,7 +112,15 @@ export class KeepingChecker implements Checker {
       const log = other.synced(cell);
       return other !== node && log.cell === cell && log.holds(index, term);
     };
-    if (![...this.#cells.keys()].some(holds) && !this.#taken.has(cell) && !this.#isTaken(cell))
+    // The partial log of a joining node may be of a cell whose members have all continued under new names.
+    const isPartial = (this.#previous.get(node)?.cell ?? cell) !== cell;
+    const isContinued = isPartial && this.#continued.has(cell);
+    if (
+      ![...this.#cells.keys()].some(holds) &&
+      !isContinued &&
+      !this.#taken.has(cell) &&
+      !this.#isTaken(cell)
+    )
       this.#report(
         'S37',
         `${node.name} drops its log, and no other disk has the run that was accepted at ${index}`,

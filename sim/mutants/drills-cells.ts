@@ -5,6 +5,8 @@ import { doneApart } from '../scenarios/done-apart.ts';
 import { eitherOfTwo } from '../scenarios/either-of-two.ts';
 import { heldUpStandby } from '../scenarios/held-up-standby.ts';
 import { largeRun } from '../scenarios/large-run.ts';
+import { joinBrokenOff } from '../scenarios/join-broken-off.ts';
+import { joinWithEmptyLog } from '../scenarios/join-with-empty-log.ts';
 import { lateNetwork } from '../scenarios/late-network.ts';
 import { leftInTheOldCell } from '../scenarios/left-in-the-old-cell.ts';
 import { oneNumberTwice } from '../scenarios/one-number-twice.ts';
@@ -56,6 +58,8 @@ export const cellDrills = {
   cancelOnTheWay,
   wrongClocksMeet,
   leftInTheOldCell,
+  joinBrokenOff,
+  joinWithEmptyLog,
   cellsMeet,
   largeRun,
   lateNetwork,

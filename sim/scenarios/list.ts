@@ -23,6 +23,9 @@ import { partMeetsStrangers } from './part-meets-strangers.ts';
 import { cancelOnTheWay } from './cancel-on-the-way.ts';
 import { wrongClocksMeet } from './wrong-clocks-meet.ts';
 import { leftInTheOldCell } from './left-in-the-old-cell.ts';
+import { joinAsWorker } from './join-as-worker.ts';
+import { joinBrokenOff } from './join-broken-off.ts';
+import { joinWithEmptyLog } from './join-with-empty-log.ts';
 import { heldUpStandby } from './held-up-standby.ts';
 import { lateNetwork } from './late-network.ts';
 import { oneNumberTwice } from './one-number-twice.ts';
@@ -95,6 +98,9 @@ export const scenarios: readonly Scenario[] = [
   cancelOnTheWay,
   wrongClocksMeet,
   leftInTheOldCell,
+  joinBrokenOff,
+  joinWithEmptyLog,
+  joinAsWorker,
   eitherOfTwo,
   twoApart,
   minorityWorks,

@@ -1,4 +1,5 @@
 /** Where stories of clusters that meet begin. */
+import { PREVIOUS_FILE } from '../../src/runtime/storage/names.ts';
 import type { SimNode } from '../sim-node.ts';
 import { modulesOf } from '../stage.ts';
 import type { Scene } from './scene.ts';
@@ -37,4 +38,14 @@ export function demandOneCell(scene: Scene): void {
     () => cells() === 1,
     () => `after 30 s there are ${cells()} cells`,
   );
+}
+
+/** Reports whether any file of a previous log is on the node's disk. */
+export function keepsLog({ disk }: SimNode): boolean {
+  return disk.list().some((name) => name.startsWith(PREVIOUS_FILE));
+}
+
+export function demandReleased(scene: Scene, withinMs: number): void {
+  const isReleased = (): boolean => !scene.cluster.nodes.some(keepsLog);
+  scene.demandWithin('L12', withinMs, isReleased, 'a previous log is still on a disk');
 }

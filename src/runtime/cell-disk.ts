@@ -10,6 +10,16 @@ import { DiskGuard } from './storage/disk-guard.ts';
 import { wipeStorage, writeIdentity, type StorageIdentity } from './storage/identity.ts';
 import { holdsRuns, inspectStorage, soleVoter } from './storage/inspect.ts';
 import { LogStore } from './storage/log-store.ts';
+import {
+  finishSettingAside,
+  isLeaving,
+  previousFiles,
+  readPrevious,
+  removePrevious,
+  setAside,
+  updatePrevious,
+  type PreviousLog,
+} from './storage/previous-log.ts';
 import { recoverLog, type Damage, type Recovered } from './storage/recover.ts';
 import { LogReserve } from './storage/reserve.ts';
 
@@ -25,6 +35,7 @@ export class CellDisk {
   /** `trouble`: what people are told of it. */
   #damaged: { readonly damage: Damage; readonly trouble: string } | undefined;
   #keepsRuns = false;
+  #previous: PreviousLog | undefined;
 
   constructor(context: NodeContext) {
     this.#context = context;
@@ -65,6 +76,11 @@ export class CellDisk {
     return this.#keepsRuns;
   }
 
+  /** The log that this node had before it began to join a cell, while it is kept. */
+  get previous(): PreviousLog | undefined {
+    return this.#previous;
+  }
+
   /** Whether something waits for room. */
   get waitsForRoom(): boolean {
     return this.#guard.waits;
@@ -83,6 +99,7 @@ export class CellDisk {
   recover(): Recovered | undefined {
     const { self, ports, init } = this.#context;
     const found = inspectStorage(self, ports.disk);
+    this.#previous = readPrevious(ports.disk);
     if (found.type === 'blank') {
       if (found.reason !== '')
         this.#context.note(
@@ -156,8 +173,36 @@ export class CellDisk {
     return recoverLog(this.#context.ports.disk);
   }
 
-  /** Writes the identity again if it was lost. */
-  *mendIdentity(): Flow {
+  readPreviousLog(): Recovered {
+    return recoverLog(previousFiles(this.#context.ports.disk));
+  }
+
+  /** Keeps the current log as the previous one. `renew` must follow. */
+  *keepAsPrevious(previous: PreviousLog): Flow {
+    yield* setAside(this.#context.ports.disk, this.#guard, previous);
+    this.#previous = previous;
+  }
+
+  *updatePrevious(previous: PreviousLog): Flow {
+    yield* updatePrevious(this.#context.ports.disk, this.#guard, previous);
+    this.#previous = previous;
+  }
+
+  /** Stops using a previous log that cannot be read. Its files stay on the disk. */
+  ignorePrevious(): void {
+    this.#previous = undefined;
+  }
+
+  *removePrevious(): Flow {
+    this.#previous = undefined;
+    yield* removePrevious(this.#context.ports.disk, this.#guard);
+  }
+
+  /** Finishes what the last process was doing to the previous log, and writes the identity again if it was lost. */
+  *mend(): Flow {
+    const { disk } = this.#context.ports;
+    if (isLeaving(disk)) yield* finishSettingAside(disk, this.#guard);
+    else if (this.#previous === undefined) yield* removePrevious(disk, this.#guard);
     if (this.#identityLost) yield* this.#write(this.#identity);
   }
 
@@ -166,7 +211,7 @@ export class CellDisk {
     yield* this.#setIdentity({ storageId: this.#identity.storageId, cellId });
   }
 
-  /** Removes all files: this disk is a new, empty member from now on. */
+  /** Removes the current log and the identity: this disk is a new, empty member from now on. */
   *renew(): Flow {
     const { disk, random } = this.#context.ports;
     yield* wait((done) => wipeStorage(disk, this.#guard, done));

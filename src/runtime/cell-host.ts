@@ -5,6 +5,7 @@
 import type { CellId, LogIndex, MemberId, NodeId } from '../core/lib/ids.ts';
 import { isMemberOf, nodeOfMember } from '../core/lib/ids.ts';
 import type { CellState } from '../core/cell/state.ts';
+import type { Succession } from '../core/cell/successor.ts';
 import type { CellEvent } from '../core/cell/types.ts';
 import { mutant } from '../core/lib/mutants.ts';
 import type { Config, Entry } from '../core/raft/types.ts';
@@ -24,6 +25,8 @@ import { Replica } from './member/replica.ts';
 import { makeSuccessor } from './member/succession.ts';
 import { restoreImage } from './member/snapshot-image.ts';
 import { SnapshotReceiver, SnapshotSender } from './member/snapshot-transfer.ts';
+import { newestConfig } from './storage/inspect.ts';
+import type { PreviousLog } from './storage/previous-log.ts';
 import type { Damage, Recovered } from './storage/recover.ts';
 
 const QUIET_POLL_MS = 10;
@@ -35,8 +38,8 @@ export interface CellHostHooks extends Pick<LeaderHooks, 'requests'>, AutopilotH
   role(): void;
   /** This node founded the cell. */
   adopted(cell: CellId): void;
-  /** This node goes on as this cell with the log of the one that it was in. */
-  succeeded(cell: CellId): void;
+  /** This node continues as `cell`, from the log of `before`. */
+  succeeded(cell: CellId, before: CellId): void;
   /** Is this the cell that the node works for? Only that one's log may be created here. */
   worksFor(cell: CellId): boolean;
 }
@@ -53,7 +56,9 @@ export class CellHost {
   #sender: SnapshotSender | undefined;
   #receiver: SnapshotReceiver | undefined;
   /** Files are being written or removed, which have to be whole before anything else happens on this disk. */
-  #task: 'founding' | 'joining' | 'renewing' | 'succeeding' | undefined;
+  #task: 'mending' | 'founding' | 'joining' | 'renewing' | 'succeeding' | 'releasing' | undefined;
+  /** The replica whose log is being synced so that the previous log can be removed. */
+  #syncing: Replica | undefined;
   #leaderHeardAt = -Infinity;
 
   constructor(context: NodeContext, hooks: CellHostHooks) {
@@ -137,6 +142,20 @@ export class CellHost {
     );
   }
 
+  /**
+   * The previous log, for as long as the current one cannot replace it. This disk became a new member after its old cell had
+   * been imported, so a log whose configuration names that member contains the import.
+   */
+  get previous(): PreviousLog | undefined {
+    return this.isMember ? undefined : this.#disk.previous;
+  }
+
+  /** The previous log, if this node can continue from it. A damaged current log with runs is never overwritten. */
+  get restorable(): PreviousLog | undefined {
+    const isDamaged = this.damaged !== undefined && this.#disk.keepsRuns;
+    return this.#context.init.vote && !isDamaged ? this.previous : undefined;
+  }
+
   hearsLeader(): boolean {
     return this.#replica?.raft.hearsLeader(this.#context.now()) ?? false;
   }
@@ -159,9 +178,13 @@ export class CellHost {
   }
 
   *#start(): Flow {
-    yield* this.#disk.mendIdentity();
+    this.#task = 'mending';
+    yield* this.#disk.mend();
+    this.#task = undefined;
     this.#replica?.start();
-    if (this.#disk.isBlank) this.renewStorage(() => {});
+    // The last process ended while it was restoring the previous log, or changing to another target.
+    const isAbandoned = this.cell !== '' && (this.restorable?.target ?? this.cell) !== this.cell;
+    if (this.#disk.isBlank || isAbandoned) this.renewStorage(() => {});
   }
 
   stop(): void {
@@ -283,28 +306,104 @@ export class CellHost {
     const cellId = hex(this.#context.ports.random.bytes(16)) as CellId;
     const recovered = this.#disk.readLog();
     const log = this.#disk.openLog(recovered);
-    yield* makeSuccessor(this.#context, log, recovered, self, {
+    const succession: Succession = {
       cellId,
       agreed: raft.commitIndex,
       absent: [...absent],
       yields,
       level: this.#context.level,
-    });
+    };
+    yield* makeSuccessor(this.#context, log, recovered, self, () => succession);
     yield* this.#disk.joinCell(cellId);
     log.stop();
     yield* this.#untilQuiet(log);
+    const names = Array.from(absent, (node) => state.nodeNames.get(node) ?? node.slice(-8));
+    this.#continueAs(
+      cellId,
+      before,
+      `nobody leads cell ${before.slice(0, 8)} any more: ${names.join(', ')} out of reach; this node ${yields ? 'takes new runs' : 'goes on with all runs'}, as cell ${cellId.slice(0, 8)}`,
+    );
+  }
+
+  /**
+   * Continues as a new cell from the previous log, because the cell that this node was joining is gone. A partial copy of that
+   * cell's log is dropped: it ends before this node became a member, so nothing in it was promised to be here.
+   * @param yields whether to leave the unfinished runs to that cell.
+   * @param targetNodes the nodes that could still lead that cell.
+   */
+  restore(yields: boolean, targetNodes: readonly NodeId[]): void {
+    const previous = this.restorable;
+    if (!this.busy && previous !== undefined)
+      run(this.#restore({ ...previous, targetNodes }, yields));
+  }
+
+  *#restore(previous: PreviousLog, yields: boolean): Flow {
+    const { self, level, ports } = this.#context;
+    const { cell: before, agreed, target, targetNodes } = previous;
+    this.#task = 'succeeding';
+    const recovered = this.#disk.readPreviousLog();
+    const config = newestConfig(recovered);
+    if (recovered.damage !== undefined || config === undefined) {
+      this.#context.note(
+        'error',
+        'previous-log-damaged',
+        `The log that this node kept of cell ${before.slice(0, 8)} is damaged (${recovered.damage?.reason ?? 'its files are missing'}), so the node cannot continue from it. Bring back a node of cell ${target.slice(0, 8)}, which has its runs`,
+      );
+      this.#disk.ignorePrevious();
+      this.#task = undefined;
+      return;
+    }
+    if (this.#replica !== undefined) yield* this.#close(this.#replica);
+    yield* this.#disk.renew();
+    // The previous log stays until the new one is durable, so a crash at any step only repeats this.
+    const cellId = hex(ports.random.bytes(16)) as CellId;
+    yield* this.#disk.joinCell(cellId);
+    const log = this.#disk.openLog(this.#disk.readLog());
+    yield* makeSuccessor(this.#context, log, recovered, this.member as MemberId, (state) => ({
+      cellId,
+      agreed,
+      absent: [...nodesThatCouldLead(config, state)].filter((node) => node !== self),
+      yields,
+      level,
+      mergedInto: { cell: target, absent: targetNodes },
+    }));
+    log.stop();
+    yield* this.#untilQuiet(log);
+    this.#continueAs(
+      cellId,
+      before,
+      `cell ${target.slice(0, 8)} became unreachable before this node had received its log; this node ${yields ? 'takes new runs' : 'continues all runs'} from its previous log, as cell ${cellId.slice(0, 8)}`,
+    );
+  }
+
+  #continueAs(cell: CellId, before: CellId, message: string): void {
     if (this.#context.stopped) return;
     this.#task = undefined;
-    const names = Array.from(absent, (node) => state.nodeNames.get(node) ?? node.slice(-8));
-    this.#context.note(
-      'warn',
-      'cell-succeeded',
-      `nobody leads cell ${before.slice(0, 8)} any more: ${names.join(', ')} out of reach; this node ${yields ? 'takes new runs' : 'goes on with all runs'}, as cell ${cellId.slice(0, 8)}`,
-      { cell: cellId, before },
-    );
+    this.#context.note('warn', 'cell-succeeded', message, { cell, before });
     this.#open(this.#disk.readLog());
-    this.#hooks.succeeded(cellId);
+    this.#hooks.succeeded(cell, before);
     this.#replica?.start();
+  }
+
+  /** Removes the previous log. The caller knows that enough other disks hold its runs. */
+  releasePrevious(): void {
+    if (!this.busy && this.#disk.previous !== undefined) run(this.#release());
+  }
+
+  *#release(): Flow {
+    this.#task = 'releasing';
+    yield* this.#disk.removePrevious();
+    this.#task = undefined;
+  }
+
+  #releaseWhenSynced(replica: Replica): void {
+    if (this.#disk.previous === undefined || this.#syncing === replica) return;
+    if (!this.isMember && !mutant(this.#context.init, 'previous-log-released-early')) return;
+    this.#syncing = replica;
+    replica.whenSynced(() => {
+      this.#syncing = undefined;
+      if (this.#replica === replica && !this.#context.stopped) this.releasePrevious();
+    });
   }
 
   /** Nothing of the log is open any more, nor on its way to the disk. */
@@ -337,15 +436,19 @@ export class CellHost {
    * Drops the log of the present cell, if there is one, with all its files: this disk is a new, empty member from now
    * on. Only for a log that nobody can miss (PROTOCOL §1): its cell lives without it, or never accepted a run. While files
    * are being written for another reason nothing happens, and whoever asked will ask again.
+   * @param previous if given, the current log is kept as the previous one, unless an earlier log is still kept in its place.
    */
-  renewStorage(done: () => void): void {
-    if (!this.busy) run(this.#renew(done));
+  renewStorage(done: () => void, previous?: PreviousLog): void {
+    if (!this.busy) run(this.#renew(done, previous));
   }
 
-  *#renew(done: () => void): Flow {
+  *#renew(done: () => void, previous: PreviousLog | undefined): Flow {
     this.#task = 'renewing';
+    const isKept = this.previous !== undefined;
     if (this.#replica === undefined) this.stop();
     else yield* this.#close(this.#replica);
+    if (previous !== undefined)
+      yield* isKept ? this.#disk.updatePrevious(previous) : this.#disk.keepAsPrevious(previous);
     yield* this.#disk.renew();
     if (this.#context.stopped) return;
     this.#task = undefined;
@@ -490,6 +593,7 @@ export class CellHost {
     if (this.hearsLeader()) this.#leaderHeardAt = this.#context.now();
     this.#watch.look(replica);
     this.#disk.keepReserve();
+    this.#releaseWhenSynced(replica);
   }
 
   /** This node did not run for a while. That is over: it may stand for election again, after others had their chance. */

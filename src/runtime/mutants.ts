@@ -117,6 +117,16 @@ export const runtimeMutants = [
     rule: '§7 known cell',
     breaks: 'A node without a log takes itself for new at every start.',
   },
+  {
+    name: 'previous-log-wiped',
+    rule: '§1 previous log',
+    breaks: 'A node that moves to another cell wipes its log before it has received the new one.',
+  },
+  {
+    name: 'previous-log-released-early',
+    rule: '§1 previous log',
+    breaks: 'A joining node removes its previous log as soon as it has any part of the new one.',
+  },
 ] as const;
 
 export type RuntimeMutant = (typeof runtimeMutants)[number]['name'];

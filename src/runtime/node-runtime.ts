@@ -116,6 +116,7 @@ export class NodeRuntime {
       envoy,
       leader: () => this.host.leader,
       leaderOf,
+      votersOf: (cell) => this.discovery.votersOf(cell),
       replica: () => this.replica,
     });
     const watchServer = new WatchServer(this.context, this.feed, () => this.replica?.state);
@@ -188,7 +189,7 @@ export class NodeRuntime {
       replaced: (state) => this.feed.reset(state),
       role: () => finder.followLeader(),
       adopted: (cell) => finder.adopt(cell),
-      succeeded: (cell) => finder.succeeded(cell),
+      succeeded: (cell, before) => finder.succeeded(cell, before),
       knownNode: (node) => this.discovery.node(node),
       checkSuspended: () => this.#suspend.check(),
       worksFor: (cell) => cell === finder.cell,
@@ -289,7 +290,8 @@ export class NodeRuntime {
     this.blobs.start();
     this.caches.start();
     this.housekeeper.start();
-    if (this.host.cell !== '') this.#finder.adopt(this.host.cell);
+    const cell = this.host.restorable?.target ?? this.host.cell;
+    if (cell !== '') this.#finder.adopt(cell);
     transport.start({
       message: (from, channel, bytes) => this.#inbox.receive(from, channel, bytes),
       peerUp: (peer, bootId) => this.#peerUp(peer, bootId),
@@ -431,6 +433,10 @@ export class NodeRuntime {
   /** Goes on with all runs, since somebody says that whoever is out of reach is gone for good. */
   recoverCluster(done: GatewayDone<void>): void {
     if (this.phase !== 'stalled') return this.#gateway.insist(WRITE_TIMEOUT_MS, done);
+    if (this.host.restorable !== undefined) {
+      this.#finder.restore(false);
+      return done(undefined);
+    }
     if ((this.replica?.raft.lastIndex ?? 0) === 0)
       return done(
         new SkeinError('NO_QUORUM', 'this node has no copy of the log: say it to one that votes'),

@@ -305,6 +305,7 @@ export const commands: Command[] = [
   { type: 'move', now: 3, senior: cell },
   { type: 'adopt', now: 3, cell, key: '7', part: 0, parts: 2, bytes: new Uint8Array([1, 2]) },
   { type: 'close', now: 3, senior: cell, upTo: 9 },
+  { type: 'close', now: 3, senior: cell, upTo: 9, seniorNodes: [node] },
 ];
 
 const hint: LeaderHint = { cell, node, addresses: ['/ip4/127.0.0.1/tcp/9000'] };

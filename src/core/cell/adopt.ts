@@ -39,7 +39,7 @@ import {
   type ForeignRequest,
 } from './requests.ts';
 import { insertRun, readForeignRun, readPause } from './restore.ts';
-import { absentNodes, setRival } from './rivals.ts';
+import { absentNodes, addAbsent, setRival } from './rivals.ts';
 import { isFinal, isRunFinal, type CellState, type Pause, type RunRecord } from './state.ts';
 import {
   hasGivenWay,
@@ -52,6 +52,9 @@ import {
 } from './twins.ts';
 import type { CellEvent, Command } from './types.ts';
 import { unite } from './unite.ts';
+
+/** From this level on, a rival that both cells know waits for the nodes that either of them waits for. */
+const UNITED_RIVALS_LEVEL = 5;
 
 type Adopt = Extract<Command, { type: 'adopt' }>;
 
@@ -257,6 +260,9 @@ function takeHousehold(
           absent: rival.absent.filter(isAbsent),
         }),
       );
+    // A cell that continues from a previous log may know only some nodes of the cell that it was joining.
+    else if (state.level >= UNITED_RIVALS_LEVEL && state.kin.rivals.has(rival.cell))
+      addAbsent(state, rival.cell, rival.absent.filter(isAbsent));
   for (const request of requests) if (!request.isKept) endForgotten(state, request, events);
   const { keys = [], twins = [] } = Object.groupBy(requests, ({ key }) =>
     isTwinKey(state, key) ? 'twins' : 'keys',

@@ -19,7 +19,7 @@ import { ITEMS_PER_ENTRY_MAX, NAME_LENGTH_MAX, NOW_MAX_MS } from './limits.ts';
 import { queuePause, runPause } from './pause.ts';
 import { ok, refuse, type Applied } from './reply.ts';
 import { results } from './results.ts';
-import { endRival, insist, vouch } from './rivals.ts';
+import { addAbsent, endRival, insist, vouch } from './rivals.ts';
 import { reuse } from './reuse.ts';
 import { nodeDrain, sessionExpire, sessionOpen } from './sessions.ts';
 import { isRunFinal, timeAfter, type CellState } from './state.ts';
@@ -251,7 +251,7 @@ function move(state: CellState, senior: CellId | ''): Applied {
 /** One-way. A cell in which a Submit was ever accepted has promised to keep it: another one has to have it first. */
 function close(
   state: CellState,
-  { senior, upTo = 0 }: Extract<Command, { type: 'close' }>,
+  { senior, upTo = 0, seniorNodes = [] }: Extract<Command, { type: 'close' }>,
 ): Applied {
   const isTaken =
     state.kin.movingTo === senior &&
@@ -273,5 +273,6 @@ function close(
     };
   }
   state.closedFor = senior;
+  if (seniorNodes.length > 0) addAbsent(state, senior, seniorNodes);
   return { reply: ok, events: [{ type: 'closed', senior }] };
 }

@@ -161,6 +161,8 @@ export function commandShape(parts: CommandParts) {
       senior: cell,
       /** The senior one has all runs as they were after this entry. @default there are none */
       upTo: added(3, count),
+      /** The nodes that could lead the senior cell. A node that continues from this log waits for them. */
+      seniorNodes: added(5, values(node, ITEMS_PER_ENTRY_MAX)),
     }),
     /** `on`: no more modules of this run are claimed, until it is off. */
     runPause: struct({ now: time, run, on: flag, reason }),

@@ -28,6 +28,12 @@ export const cellMutants = [
       'An effectful module that has ended in another cell counts only if it was made of the same as here.',
   },
   {
+    name: 'merge-target-forgotten',
+    rule: '§7 previous log',
+    breaks:
+      'A node that continues from its previous log does not wait for the cell that imported its runs.',
+  },
+  {
     name: 'rivals-left-behind',
     rule: '§7 rivals',
     breaks:

@@ -3,7 +3,7 @@
  * cells that are being taken in. Ordinary modules may be executed on both sides, and the first result counts. What must never
  * be executed at two places at once waits until nobody there can give it away any more.
  */
-import type { NodeId } from '../lib/ids.ts';
+import type { CellId, NodeId } from '../lib/ids.ts';
 import { NAME_LENGTH_MAX, REASON_LENGTH_MAX } from './limits.ts';
 import type { Rival } from './kin.ts';
 import { clip } from './mutate.ts';
@@ -20,6 +20,24 @@ export function absentNodes({ kin }: CellState): NodeId[] {
 export function setRival(state: CellState, rival: Rival): CellEvent[] {
   state.kin.rivals.set(rival.cell, rival);
   return [changed(state)];
+}
+
+/** Adds nodes that could lead another cell. If that cell was no rival yet, it becomes one that holds nothing back. */
+export function addAbsent(state: CellState, cell: CellId, nodes: readonly NodeId[]): Rival {
+  const known: Rival = state.kin.rivals.get(cell) ?? {
+    cell,
+    after: 0,
+    since: state.now,
+    absent: [],
+    vouched: new Map(),
+    exclusive: false,
+    yields: false,
+    over: false,
+  };
+  const added = nodes.filter((node) => !known.vouched.has(node));
+  const rival = { ...known, absent: [...new Set([...known.absent, ...added])] };
+  state.kin.rivals.set(cell, rival);
+  return rival;
 }
 
 function changed(state: CellState): CellEvent {

@@ -9,6 +9,7 @@ import { skip } from './cell.ts';
 import { leapFences } from './fences.ts';
 import { forgetNames, passEvents, renameUncertain } from './kin.ts';
 import type { Writable } from './mutate.ts';
+import { addAbsent } from './rivals.ts';
 import { isRunFinal, type CellState, type RunRecord } from './state.ts';
 
 export interface Succession {
@@ -21,11 +22,13 @@ export interface Succession {
   readonly yields: boolean;
   /** Level of the node that founds it, the only member. */
   readonly level: number;
+  /** The cell that imported the old one, and the nodes that could lead it. @default what the log's Close says */
+  readonly mergedInto?: { readonly cell: CellId; readonly absent: readonly NodeId[] };
 }
 
 /** Changes the copy in place; one entry more counts as applied. */
 export function succeed(state: CellState, succession: Succession): void {
-  const { cellId: before, kin } = state;
+  const { cellId: before, closedFor, kin } = state;
   assert(before !== '', 'only a founded cell has a successor');
   forgetNames(state);
   if (!mutant(state.hooks, 'uncertain-ids-kept'))
@@ -51,6 +54,18 @@ export function succeed(state: CellState, succession: Succession): void {
     yields: succession.yields,
     over: false,
   });
+  // The cell that imported the old one may be running the same modules.
+  const target = succession.mergedInto?.cell ?? closedFor;
+  if (target !== '' && !mutant(state.hooks, 'merge-target-forgotten')) {
+    const rival = addAbsent(state, target, succession.mergedInto?.absent ?? []);
+    kin.rivals.set(target, {
+      ...rival,
+      after: 0,
+      exclusive: true,
+      yields: succession.yields,
+      over: false,
+    });
+  }
   for (const run of state.runs.values())
     if (!isRunFinal(run.phase)) {
       const writable = run as Writable<RunRecord>;

@@ -14,6 +14,7 @@ import type { NodeContext } from '../context.ts';
 import type { Discovery } from './discovery.ts';
 import { KnownCell } from './known-cell.ts';
 import { MOVING_LEVEL, type Mover } from './mover.ts';
+import { Transit } from './transit.ts';
 import type { Worker } from '../worker/worker.ts';
 
 /** A member of an unestablished, leaderless cell waits this long in sight of another one before it goes over. */
@@ -49,12 +50,14 @@ export class CellFinder {
   /** Nodes whose version cannot talk with this one, and when they were met. */
   readonly #foreign = new Map<NodeId, number>();
   readonly #known: KnownCell;
+  readonly #transit: Transit;
 
   /** @param parts asked for when needed: host and worker are made with hooks that lead here. */
   constructor(context: NodeContext, parts: () => CellFinderParts) {
     this.#context = context;
     this.#parts = parts;
     this.#known = new KnownCell(context);
+    this.#transit = new Transit(context, parts);
     this.#seekingSince = context.now();
     this.#leaderSeenAt = context.now();
     this.#awakeSince = context.now();
@@ -160,6 +163,7 @@ export class CellFinder {
   /** The leader answered a keepalive. */
   contacts(contacts: readonly Contact[]): void {
     this.#leaderSeenAt = this.#context.now();
+    this.#transit.contacts(this.#cell, contacts);
     for (const { node, addresses } of contacts) {
       if (node !== this.#context.self && addresses.length > 0)
         this.#context.ports.transport.learn(node, addresses);
@@ -203,9 +207,15 @@ export class CellFinder {
   }
 
   /** This node goes on with the log of its cell, under another name. */
-  succeeded(cell: CellId): void {
-    this.#parts().worker.renamed(cell);
+  succeeded(cell: CellId, before: CellId): void {
+    // After a restored log, the worker's run numbers are those of another cell.
+    if (before === this.#cell) this.#parts().worker.renamed(cell);
     this.adopt(cell);
+  }
+
+  /** Continues from the previous log. @param yields whether to leave its unfinished runs to the unreachable cell. */
+  restore(yields: boolean): void {
+    this.#transit.restore(yields);
   }
 
   /** What is being founded is adopted first, and then gives way like any younger cell: two cells at once would mix. */
@@ -278,19 +288,31 @@ export class CellFinder {
         'member-removed',
         'this disk was evicted from the cell and joins again as a new member',
       );
-      this.#parts().host.renewStorage(() => this.followLeader());
+      this.#transit.leave(this.#cell, () => this.followLeader());
     } else if (code === 'CELL_CLOSED') {
-      this.#goOver('');
+      this.#leaveClosedCell();
     }
   }
 
-  /** Leaves the present cell behind, with its files, for another one or for a new search. */
+  /** This node's own log, if it has one, may not say yet which cell has imported the closed one. */
+  #leaveClosedCell(): void {
+    const { host, discovery } = this.#parts();
+    const state = host.replica?.state;
+    const senior = state?.closedFor || state?.kin.movingTo || discovery.bestCell(this.#cell)?.id;
+    if (senior !== undefined) this.#goOver(senior);
+    else if (!host.holdsRuns && host.previous === undefined) this.#goOver('');
+  }
+
+  /** Leaves the present cell for another one, or for a new search. */
   #goOver(to: CellId | ''): void {
-    this.#parts().host.renewStorage(() => {
+    const { host, discovery } = this.#parts();
+    this.#transit.leave(to, () => {
       this.adopt('');
-      const sighting = to === '' ? undefined : this.#parts().discovery.leaderOf(to);
-      if (sighting === undefined) this.#maybeJoin();
-      else this.#join(sighting);
+      const sighting = to === '' ? undefined : discovery.leaderOf(to);
+      if (sighting !== undefined) this.#join(sighting);
+      // No other cell is known to have the runs of the previous log.
+      else if (host.restorable !== undefined) this.adopt(to);
+      else this.#maybeJoin();
     });
   }
 
@@ -312,6 +334,7 @@ export class CellFinder {
     if (worker.sessionId !== 0 && host.cell === '') this.#known.worksFor(this.#cell);
     if (this.#cell === '') this.#seek(now);
     else if (this.#isLeftBehind(now)) this.#goOver(host.replica?.state.closedFor ?? '');
+    else if (host.restorable !== undefined) this.#transit.tick(this.#cell, this.#silentMs(now));
     else if (this.#isOnItsOwn(now)) this.#goOn();
     else this.#maybeAbandon(now);
   }
@@ -339,7 +362,7 @@ export class CellFinder {
     if (this.#context.init.takeover === 'never' || replica === undefined || host.busy) return false;
     if (mutant(this.#context.init, 'nobody-goes-on')) return false;
     const { state, config } = replica;
-    if (now - Math.max(this.#leaderSeenAt, this.#awakeSince) <= stalledMs) return false;
+    if (this.#silentMs(now) <= stalledMs) return false;
     // A disk that was left out of the cell may be the last one with its runs.
     if (!host.isMember && !host.holdsRuns) return false;
     if (state.closedFor !== '' || discovery.leaderOf(replica.cell) !== undefined) return false;
@@ -352,6 +375,11 @@ export class CellFinder {
       return voters.length > 0 && 2 * there.length <= voters.length;
     });
     return lacksMajority && replica.levelInLog >= MOVING_LEVEL;
+  }
+
+  /** How long this node has been listening without hearing a leader. */
+  #silentMs(now: number): number {
+    return now - Math.max(this.#leaderSeenAt, this.#awakeSince);
   }
 
   /** Whether it could vote: it may have gone over to another cell. */
@@ -437,7 +465,7 @@ export class CellFinder {
     );
     // What is executed here is executed for that cell from now on.
     if (replica === undefined && other.former?.some(({ id }) => id === this.#cell) === true) {
-      this.succeeded(other.id);
+      this.succeeded(other.id, this.#cell);
       this.#hintedBy(other);
     } else this.#goOver(other.id);
   }

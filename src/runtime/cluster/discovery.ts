@@ -22,6 +22,9 @@ const SEEKING_BEACON_MS = 500;
 /** Whoever connects within this time is told what the last one was told: a hundred may come at once. */
 const GREETING_KEPT_MS = 100;
 
+/** The most nodes that `votersOf` lists, so that the list fits into one log entry. */
+const VOTERS_LISTED_MAX = 1000;
+
 export interface KnownNode {
   readonly beacon: Beacon;
   /** Monotonic ms. */
@@ -274,6 +277,18 @@ export class Discovery {
       if (isOne && other.former?.some(({ id }) => id === cell) === true) return other;
     }
     return undefined;
+  }
+
+  /** Returns the nodes that could lead a cell: its leader, and all that may vote and were last seen in it. */
+  votersOf(cell: CellId): NodeId[] {
+    const nodes = new Set<NodeId>();
+    for (const { beacon } of this.#nodes.values()) {
+      if (beacon.cell?.id !== cell) continue;
+      if (beacon.votes) nodes.add(beacon.node);
+      if (beacon.cell.leader !== '') nodes.add(beacon.cell.leader);
+    }
+    nodes.delete(this.#context.self);
+    return [...nodes].slice(0, VOTERS_LISTED_MAX);
   }
 
   /** Does somebody fresh name a cell, led or not? */

@@ -42,6 +42,7 @@ export interface MoverHooks {
   leader(): Leader | undefined;
   replica(): Replica | undefined;
   leaderOf(cell: CellId): CellSighting | undefined;
+  votersOf(cell: CellId): NodeId[];
   readonly envoy: Pick<Envoy, 'ask'>;
 }
 
@@ -132,7 +133,13 @@ export class Mover {
       if (isSent && isBehind(replica.state, sent)) continue;
       const upTo = replica.appliedIndex;
       const reply = isSent
-        ? yield* this.#command(leader, { type: 'close', now: leader.stamp(), senior: to, upTo })
+        ? yield* this.#command(leader, {
+            type: 'close',
+            now: leader.stamp(),
+            senior: to,
+            upTo,
+            seniorNodes: this.#hooks.votersOf(to),
+          })
         : undefined;
       if (reply?.type === 'ok') break;
       if (isSent && isBehind(replica.state, sent)) continue;

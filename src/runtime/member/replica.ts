@@ -191,6 +191,11 @@ export class Replica {
     });
   }
 
+  /** Calls back once everything that is in the log now is durable. */
+  whenSynced(done: () => void): void {
+    this.#log.persist({ entries: [] }, done);
+  }
+
   stop(): void {
     this.#stopped = true;
     this.#applier.stop();

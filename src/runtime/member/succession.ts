@@ -45,7 +45,7 @@ export function* makeSuccessor(
   log: LogStore,
   recovered: Recovered,
   member: MemberId,
-  succession: Succession,
+  succession: (state: CellState) => Succession,
 ): Flow {
   const { meta, sections } = yield* wait<{
     readonly meta: SnapshotMeta;
@@ -55,7 +55,7 @@ export function* makeSuccessor(
       context,
       function* (slice) {
         const state = yield* wholeState(context, recovered, slice);
-        succeed(state, succession);
+        succeed(state, succession(state));
         const term = recovered.hard.term + 1;
         const config = { voters: [member], outgoing: [], standbys: [], removed: [] };
         return {

@@ -1,12 +1,13 @@
 /** Who this disk is: without it a log is nobody's, and a wiped disk is a new member (PROTOCOL §1). */
-import { decode, encode } from 'cborg';
+import { decode } from 'cborg';
 import { SkeinError } from '../../errors.ts';
 import type { CellId, NodeId } from '../../core/lib/ids.ts';
 import type { Disk } from '../../ports/disk.ts';
-import { readU32, writeU32 } from '../../protocol/bytes.ts';
+import { readU32 } from '../../protocol/bytes.ts';
 import { crc32c } from './crc.ts';
 import type { DiskGuard } from './disk-guard.ts';
 import { DROPPED_FILE, IDENTITY_FILE, listStorage, type DiskReader } from './names.ts';
+import { encodeSmall } from './small-file.ts';
 import { removeFiles } from './snapshot-store.ts';
 import { storeWhole } from './whole-file.ts';
 
@@ -46,10 +47,7 @@ export function writeIdentity(
   identity: StorageIdentity,
   done: () => void,
 ): void {
-  const fields = encode([identity.nodeId, identity.storageId, identity.cellId]);
-  const bytes = new Uint8Array(fields.length + 4);
-  bytes.set(fields);
-  writeU32(bytes, fields.length, crc32c(fields));
+  const bytes = encodeSmall([identity.nodeId, identity.storageId, identity.cellId]);
   storeWhole(disk, guard, IDENTITY_FILE, () => [bytes], done);
 }
 

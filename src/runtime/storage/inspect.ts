@@ -10,7 +10,7 @@ import { isSkeinError, SkeinError } from '../../errors.ts';
 import { commandType, decodeCommand } from '../../protocol/command-codec.ts';
 import { headOf, restoreImage } from '../member/snapshot-image.ts';
 import { readIdentity, type StorageIdentity } from './identity.ts';
-import { DROPPED_FILE, IDENTITY_FILE, type DiskReader } from './names.ts';
+import { DROPPED_FILE, IDENTITY_FILE, LEAVING_FILE, type DiskReader } from './names.ts';
 import { recoverLog, type Damage, type Recovered } from './recover.ts';
 
 export type Inspected =
@@ -48,8 +48,8 @@ export function inspectStorage(node: NodeId, disk: DiskReader): Inspected {
 
 function inspect(node: NodeId, disk: DiskReader): Inspected {
   const files = disk.list();
-  if (!files.includes(IDENTITY_FILE) && files.includes(DROPPED_FILE))
-    return { type: 'blank', reason: '' };
+  const isDropped = !files.includes(IDENTITY_FILE) && files.includes(DROPPED_FILE);
+  if (isDropped || files.includes(LEAVING_FILE)) return { type: 'blank', reason: '' };
   const identity = identityOn(disk);
   const recovered = recoverLog(disk);
   refuseNewer(recovered);

@@ -15,6 +15,11 @@ export const RESERVE_FILE = 'reserve';
 export const TEMPORARY_SUFFIX = '.tmp';
 /** Takes the place of the identity while a log is removed, which others hold: what is left beside it goes as well. */
 export const DROPPED_FILE = 'dropped';
+/** The record of the log that a joining node keeps, and the prefix of that log's files (`previous-log.ts`). */
+export const PREVIOUS_FILE = 'previous';
+export const PREVIOUS_PREFIX = 'previous-';
+/** The name of that record until all files have been renamed. */
+export const LEAVING_FILE = 'leaving';
 
 const SEGMENT = /^log-([0-9a-f]{16})$/;
 const SNAPSHOT = /^snapshot-([0-9a-f]{16})-([0-9a-f]{16})$/;

@@ -14,6 +14,15 @@ export function readSmall(disk: DiskReader, name: string): unknown {
   return decode(bytes.subarray(0, end));
 }
 
+/** Returns the content of a file that `readSmall` can read: the value, then its checksum. */
+export function encodeSmall(value: unknown): Uint8Array {
+  const fields = encode(value);
+  const bytes = new Uint8Array(fields.length + 4);
+  bytes.set(fields);
+  writeU32(bytes, fields.length, crc32c(fields));
+  return bytes;
+}
+
 /** @param synced it is to be there after a power cut, too. */
 export function writeSmall(
   disk: Disk,
@@ -22,10 +31,7 @@ export function writeSmall(
   synced: boolean,
   done: DiskDone,
 ): void {
-  const fields = encode(value);
-  const bytes = new Uint8Array(fields.length + 4);
-  bytes.set(fields);
-  writeU32(bytes, fields.length, crc32c(fields));
+  const bytes = encodeSmall(value);
   const temporary = name + TEMPORARY_SUFFIX;
   const steps: ((next: DiskDone) => void)[] = [
     (next) => disk.writeAt(temporary, 0, bytes, next),

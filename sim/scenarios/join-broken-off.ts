@@ -1,0 +1,58 @@
+/**
+ * Two clusters of one node each merge, and the merge target vanishes before the other node has its log. That node continues from
+ * the log that it kept, also across power losses, and starts no effectful module that the other side may be running.
+ */
+import type { SimNode } from '../sim-node.ts';
+import { modulesOf } from '../stage.ts';
+import type { Scenario } from './scenario.ts';
+import type { Scene } from './scene.ts';
+import { beginToMeet, demandOneCell, demandReleased, twoClusters } from './two-clusters.ts';
+
+/** More disk operations than it takes to set a log aside, or to restore it. */
+const WRITES_MAX = 12;
+
+export const joinBrokenOff: Scenario = {
+  name: 'join-broken-off',
+  number: 'near',
+  tells:
+    'the network fails after a merge, before the joining node has the new log: it continues from the old one',
+  proof: { mutants: ['previous-log-wiped'], invariants: ['S37'] },
+  scenery: { nodes: 2, absent: 1, slots: 2, takeover: 'always' },
+  play(scene) {
+    const { senior, junior } = twoClusters(scene);
+    const joiner = junior.leader;
+    const effectful = modulesOf(8, { kind: 'ok', durationMs: 20_000 }, { effectful: true });
+    const ordinary = modulesOf(3, { kind: 'ok', durationMs: 1000 });
+    const keys = [effectful, ordinary].map((modules) => scene.submit(modules, { node: joiner }));
+    scene.run(100);
+    beginToMeet(scene, junior);
+    const hasClosed = (): boolean =>
+      [...scene.replica(senior.leader).state.kin.rivals.values()].some(({ over }) => over);
+    scene.until('the end of the merge', hasClosed);
+    scene.isolate(joiner);
+    losePowerWhileWriting(scene, joiner);
+    scene.run(10_000);
+    losePowerWhileWriting(scene, joiner);
+    scene.demandTakeover(joiner);
+    scene.demandWithin(
+      'S37',
+      30_000,
+      () => scene.runOf(keys[1]!, joiner)?.phase === 'succeeded',
+      `${joiner.name} does not finish the run that it had accepted`,
+    );
+    scene.run(30_000);
+    scene.healAll();
+    demandOneCell(scene);
+    for (const key of keys) scene.demandSuccess(key, 120_000);
+    demandReleased(scene, 20_000);
+  },
+};
+
+function losePowerWhileWriting(scene: Scene, node: SimNode): void {
+  let writesLeft = scene.cluster.random.int(1, WRITES_MAX);
+  node.diskFault = () => void (writesLeft -= 1);
+  scene.comes(() => writesLeft <= 0, 20_000, 0.5);
+  node.diskFault = undefined;
+  scene.crash(node, 'power');
+  scene.boot(node);
+}

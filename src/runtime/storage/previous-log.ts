@@ -1,0 +1,105 @@
+/**
+ * The log that a node keeps while it joins a cell as a new member (PROTOCOL §1). Its files are renamed with the prefix
+ * `previous-`, which needs no disk space. The record `previous` says where the node is going.
+ *
+ * The record is first written as `leaving`. From then on the old log is never opened as the current one again, and a restart
+ * finishes the renaming.
+ */
+import type { CellId, LogIndex, NodeId } from '../../core/lib/ids.ts';
+import type { Disk } from '../../ports/disk.ts';
+import { wait, type Flow } from '../flow.ts';
+import type { DiskGuard } from './disk-guard.ts';
+import {
+  DROPPED_FILE,
+  IDENTITY_FILE,
+  LEAVING_FILE,
+  listStorage,
+  PREVIOUS_FILE,
+  PREVIOUS_PREFIX,
+  type DiskReader,
+} from './names.ts';
+import { encodeSmall, readSmall } from './small-file.ts';
+import { removeFiles } from './snapshot-store.ts';
+import { storeWhole } from './whole-file.ts';
+
+export interface PreviousLog {
+  /** The cell that the log belongs to. */
+  readonly cell: CellId;
+  /** The last entry that is known to be committed. */
+  readonly agreed: LogIndex;
+  /** The cell that has all its runs now. It is `cell` itself for a member that was evicted. */
+  readonly target: CellId;
+  /** The nodes that could lead `target`, as far as this node knows. */
+  readonly targetNodes: readonly NodeId[];
+}
+
+/** @returns undefined if no log is kept. */
+export function readPrevious(disk: DiskReader): PreviousLog | undefined {
+  const fields = readSmall(disk, isLeaving(disk) ? LEAVING_FILE : PREVIOUS_FILE);
+  if (!Array.isArray(fields)) return undefined;
+  const [cell, agreed, target, targetNodes] = fields as [CellId, LogIndex, CellId, NodeId[]];
+  return { cell, agreed, target, targetNodes };
+}
+
+/** Reports whether the current log was being set aside when the process ended. */
+export function isLeaving(disk: DiskReader): boolean {
+  return disk.list().includes(LEAVING_FILE);
+}
+
+/** Returns a view of the disk in which the previous log's files have their original names. */
+export function previousFiles(disk: DiskReader): DiskReader {
+  return {
+    list: () => prefixed(disk).map((name) => name.slice(PREVIOUS_PREFIX.length)),
+    read: (name) => disk.read(PREVIOUS_PREFIX + name),
+  };
+}
+
+/** Makes the current log the previous one, replacing any older one. The disk has no identity afterwards. */
+export function* setAside(disk: Disk, guard: DiskGuard, previous: PreviousLog): Flow {
+  yield* removePrevious(disk, guard);
+  yield* write(disk, guard, LEAVING_FILE, previous);
+  yield* finishSettingAside(disk, guard);
+}
+
+/** The identity goes first: a disk that kept its identity without its log could vote twice in one term. */
+export function* finishSettingAside(disk: Disk, guard: DiskGuard): Flow {
+  if (disk.list().includes(IDENTITY_FILE))
+    yield* rename(disk, guard, [[IDENTITY_FILE, DROPPED_FILE]]);
+  const { segments, snapshots } = listStorage(disk);
+  const files = [...snapshots, ...segments].map(({ file }) => file);
+  yield* rename(
+    disk,
+    guard,
+    files.map((file) => [file, PREVIOUS_PREFIX + file]),
+  );
+  yield* rename(disk, guard, [[LEAVING_FILE, PREVIOUS_FILE]]);
+}
+
+export function* updatePrevious(disk: Disk, guard: DiskGuard, previous: PreviousLog): Flow {
+  yield* write(disk, guard, PREVIOUS_FILE, previous);
+}
+
+/** The record goes first, so that a partly removed log is never used. Also removes what an interrupted removal left. */
+export function* removePrevious(disk: Disk, guard: DiskGuard): Flow {
+  if (disk.list().includes(PREVIOUS_FILE))
+    yield* wait((done) => removeFiles(disk, guard, [PREVIOUS_FILE], done));
+  const files = prefixed(disk);
+  if (files.length > 0) yield* wait((done) => removeFiles(disk, guard, files, done));
+}
+
+function prefixed(disk: DiskReader): string[] {
+  return disk.list().filter((name) => name.startsWith(PREVIOUS_PREFIX));
+}
+
+function* write(disk: Disk, guard: DiskGuard, name: string, previous: PreviousLog): Flow {
+  const { cell, agreed, target, targetNodes } = previous;
+  const bytes = encodeSmall([cell, agreed, target, targetNodes]);
+  yield* wait((done) => storeWhole(disk, guard, name, () => [bytes], done));
+}
+
+function* rename(disk: Disk, guard: DiskGuard, pairs: readonly [string, string][]): Flow {
+  for (const [from, to] of pairs)
+    while (!(yield* guard.fits(`rename ${from}`, (done) => disk.rename(from, to, done))))
+      yield* wait((done) => guard.whenRoom(done));
+  yield* guard.done('sync folder', (done) => disk.syncFolder(done));
+}
