@@ -18,6 +18,7 @@ import { noteTimes, withTimes } from './support/times.ts';
 const LONG = [
   'sim/scenarios',
   'docs/commands',
+  'docker/image',
   'sim/mutants',
   'core/cell/oracle',
   'io/executor/files',

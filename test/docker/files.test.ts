@@ -8,6 +8,7 @@ import type { AddressInfo } from 'node:net';
 import test from 'node:test';
 import { parse } from 'yaml';
 import { resolveOptions, suspectVariables } from '../../src/options.ts';
+import { instructions, stages } from './dockerfile.ts';
 
 interface Service {
   readonly build: { readonly context: string };
@@ -26,21 +27,6 @@ const compose = parse(read('docker-compose.yml'), { merge: true }) as {
 };
 const services = Object.entries(compose.services);
 const names = Object.keys(compose.services);
-/** Continued lines joined, comments out. */
-const instructions = read('Dockerfile')
-  .split('\n')
-  .filter((line) => !line.startsWith('#'))
-  .join('\n')
-  .replaceAll(/\\\n\s*/g, '')
-  .split('\n')
-  .filter((line) => line !== '');
-const stages = instructions.reduce<string[][]>(
-  (found, line) =>
-    line.startsWith('FROM ')
-      ? [...found, [line]]
-      : [...found.slice(0, -1), [...(found.at(-1) ?? []), line]],
-  [],
-);
 const image = stages.at(-1) ?? [];
 
 /** As compose does when the variable is not set. */
