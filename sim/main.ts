@@ -1,5 +1,6 @@
 /** `npm run sim`: one seed, a range of seeds, as many as fit into some minutes, a scenario, or somebody's own pipeline. */
 import { writeFileSync } from 'node:fs';
+import { stderr, stdout } from '../src/terminal/standard-streams.ts';
 import { parseArguments, USAGE, type MainArguments } from './arguments.ts';
 import { EXIT_OK, EXIT_USAGE, exitCodeOf } from './exit-codes.ts';
 import { livePage } from './html/live.ts';
@@ -8,7 +9,7 @@ import { runSeed } from './seed-run.ts';
 import { checkPageFile } from './teller.ts';
 
 function print(text: string): void {
-  process.stdout.write(`${text}\n`);
+  stdout.write(`${text}\n`);
 }
 
 function* seedsOf(args: MainArguments): Generator<string> {
@@ -62,7 +63,7 @@ async function tellStories(args: MainArguments): Promise<number> {
 }
 
 function refused({ message }: Error): number {
-  process.stderr.write(`${message}\n\nnpm run sim -- --help shows every option\n`);
+  stderr.write(`${message}\n\nnpm run sim -- --help shows every option\n`);
   return EXIT_USAGE;
 }
 

@@ -5,6 +5,7 @@
 import { execFileSync, fork, type ChildProcess } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
+import { stderr, stdout } from '../src/terminal/standard-streams.ts';
 import { exitCodeOf, EXIT_OK, EXIT_USAGE } from './exit-codes.ts';
 import { formatTotals, Totals, type Outcome } from './report.ts';
 import { simulate } from './run.ts';
@@ -188,7 +189,7 @@ function work(each: EachSeed): void {
 }
 
 function print(text: string): void {
-  process.stdout.write(`${text}\n`);
+  stdout.write(`${text}\n`);
 }
 
 async function main(argv: readonly string[]): Promise<number> {
@@ -196,7 +197,7 @@ async function main(argv: readonly string[]): Promise<number> {
   try {
     args = readArguments(argv);
   } catch (error) {
-    process.stderr.write(`${(error as Error).message}\n\n${USAGE}\n`);
+    stderr.write(`${(error as Error).message}\n\n${USAGE}\n`);
     return EXIT_USAGE;
   }
   if (args === undefined) {

@@ -1,6 +1,7 @@
 /** Tells a simulation to people, in the ways that they asked for: lines while it happens, the last lines, a page. */
 import { accessSync, constants, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { stdout } from '../src/terminal/standard-streams.ts';
 import type { MainArguments } from './arguments.ts';
 import type { Cluster, Violation } from './cluster.ts';
 import { renderPage } from './html/page.ts';
@@ -31,7 +32,7 @@ export class Teller {
   readonly #title: PageTitle;
   readonly #print: (text: string) => void;
   readonly #last: LastEvents;
-  readonly #colour = process.stdout.isTTY && process.env['NO_COLOR'] === undefined;
+  readonly #colour = stdout.isTTY && process.env['NO_COLOR'] === undefined;
   #recording: Recording | undefined;
 
   constructor(wishes: Wishes, title: PageTitle, print: (text: string) => void) {

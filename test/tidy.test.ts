@@ -149,6 +149,33 @@ test('nothing that is simulated asks for a number whose last bit is the choice o
   );
 });
 
+test('only src/terminal writes to the standard streams', () => {
+  const exempt = new Set([
+    // This file must run on old versions of Node.js, and prints only fixed text and its own paths.
+    'src/cli/reexecute.ts',
+    // These two run in child processes, whose streams are pipes to the node.
+    'src/io/executor/host.ts',
+    'src/io/executor/supervisor.ts',
+  ]);
+  const files = sources.filter(
+    ({ file }) => /^(?:src|sim)\/(?!terminal\/|web\/)/.test(file) && !exempt.has(file),
+  );
+  const direct =
+    /\bprocess\.std(?:out|err)\b(?!\.(?:on|once|writableLength)\b)|\bconsole\.|\bemitWarning\(|\bwrite(?:File)?Sync\([12],|\bstyleText\b|\} = process;/;
+  assert.deepEqual(
+    linesWith(files, direct, (_, line) => !direct.test(code(line))),
+    [],
+    'write through a TerminalOutput, and add colours with styled()',
+  );
+  assert.deepEqual(linesWith(files, /from '(?:log-update|node:(?:tty|console|process))'/), []);
+  assert.deepEqual(
+    files.filter(({ text }) => text.includes('.copyUnsanitized(')).map(({ file }) => file),
+    ['src/cli/blob.ts'],
+  );
+  // JSON that is written as text would lose the characters that JSON.stringify does not escape.
+  assert.deepEqual(linesWith(files, /stdout(?:, |\.write\()JSON\.stringify/), [], 'use printData');
+});
+
 /** What each room may import besides itself. `node.ts` and `index.ts` are doors: they may import anything below them. */
 const mayImport: Readonly<Record<string, readonly string[]>> = {
   'src/errors.ts': [],
@@ -157,14 +184,23 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   'src/node-version.ts': [],
   'src/supported.ts': ['src/node-version.ts'],
   'src/records': [],
+  'src/terminal': [],
   'src/core': ['src/records', 'src/errors.ts'],
   'src/ports': ['src/core'],
   'src/protocol': ['src/records', 'src/core', 'src/errors.ts'],
-  'src/pipeline': ['src/records', 'src/programs.ts', 'src/core', 'src/ports', 'src/errors.ts'],
+  'src/pipeline': [
+    'src/terminal',
+    'src/records',
+    'src/programs.ts',
+    'src/core',
+    'src/ports',
+    'src/errors.ts',
+  ],
   'src/runtime': ['src/records', 'src/core', 'src/ports', 'src/protocol', 'src/errors.ts'],
   'src/options': ['src/runtime', 'src/pipeline', 'src/errors.ts'],
   'src/options.ts': ['src/options', 'src/runtime', 'src/pipeline', 'src/errors.ts'],
   'src/io': [
+    'src/terminal',
     'src/records',
     'src/programs.ts',
     'src/runtime',
@@ -179,6 +215,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'src/version.ts',
   ],
   'src/cli': [
+    'src/terminal',
     'src/io',
     'src/core',
     'src/ports',
@@ -205,6 +242,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   ],
   // The pipeline file: somebody's own pipeline is simulated too.
   sim: [
+    'src/terminal',
     'src/runtime',
     'src/core',
     'src/ports',

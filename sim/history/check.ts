@@ -3,6 +3,7 @@
  * must be on one clock.
  */
 import { readFileSync } from 'node:fs';
+import { stderr, stdout } from '../../src/terminal/standard-streams.ts';
 import { checkHistory, type HistoryVerdict } from './check-history.ts';
 import { mergeHistories, type HistoryEvent } from './events.ts';
 import { parseHistory } from './parse.ts';
@@ -37,7 +38,7 @@ function read(file: string): HistoryEvent[] {
 function main(files: readonly string[]): number {
   if (files.length === 0 || files.some((file) => file.startsWith('-'))) {
     const wanted = files.includes('--help');
-    (wanted ? process.stdout : process.stderr).write(`${USAGE}\n`);
+    (wanted ? stdout : stderr).write(`${USAGE}\n`);
     return wanted ? 0 : EXIT_USAGE;
   }
   let verdict: HistoryVerdict;
@@ -51,11 +52,11 @@ function main(files: readonly string[]): number {
       expired: () => performance.now() > deadline,
     });
   } catch (error) {
-    process.stderr.write(`${(error as Error).message}\n`);
+    stderr.write(`${(error as Error).message}\n`);
     return EXIT_USAGE;
   }
-  for (const problem of verdict.problems) process.stdout.write(`${problem}\n`);
-  process.stdout.write(`${summary(verdict)}\n`);
+  for (const problem of verdict.problems) stdout.write(`${problem}\n`);
+  stdout.write(`${summary(verdict)}\n`);
   return { ok: 0, violation: EXIT_CORRECTNESS, unknown: EXIT_UNDECIDED }[verdict.verdict];
 }
 

@@ -1,4 +1,5 @@
 /** `npm run sim:mutants`: switches off one rule after the other and shows who notices. Ends with 1 if nobody does. */
+import { stderr, stdout } from '../../src/terminal/standard-streams.ts';
 import { hunt, playControl, playHunt, type Found } from './hunt.ts';
 import { hunts, secondLines, type Hunt } from './hunts.ts';
 import { mutants } from './list.ts';
@@ -26,7 +27,7 @@ interface MutantArguments {
 }
 
 function print(line: string): void {
-  process.stdout.write(`${line}\n`);
+  stdout.write(`${line}\n`);
 }
 
 function parse(argv: readonly string[]): MutantArguments {
@@ -102,7 +103,7 @@ function main(): number {
   try {
     args = parse(process.argv.slice(2));
   } catch (error) {
-    process.stderr.write(`${(error as Error).message}\n\n${USAGE}\n`);
+    stderr.write(`${(error as Error).message}\n\n${USAGE}\n`);
     return 2;
   }
   if (args.help) print(USAGE);

@@ -5,6 +5,7 @@ import { loadPipeline } from '../../src/pipeline/load.ts';
 import type { MainArguments, PipelineArguments } from '../arguments.ts';
 import { EXIT_OK, EXIT_PENDING, EXIT_RUN_FAILED, EXIT_USAGE, exitCodeOf } from '../exit-codes.ts';
 import { Teller } from '../teller.ts';
+import { stderr } from '../../src/terminal/standard-streams.ts';
 import { noPlace } from './no-place.ts';
 import { OwnRun, type OwnRunInit } from './own-run.ts';
 import { formatOwnRun } from './report.ts';
@@ -25,7 +26,7 @@ export async function runPipeline(
   try {
     prepared = await prepare(args, given);
   } catch (error) {
-    process.stderr.write(`${(error as Error).message}\n`);
+    stderr.write(`${(error as Error).message}\n`);
     return EXIT_USAGE;
   }
   const { init, remarks } = prepared;

@@ -1,5 +1,5 @@
 /** One aligned line per event: virtual time, how the nodes stand, whose doing it was, what happened. */
-import { styleText } from 'node:util';
+import { styled, type Style } from '../../src/terminal/sanitize.ts';
 import { isQuiet, type EventKind, type TimelineEvent } from './events.ts';
 import { LEGEND } from './strip.ts';
 
@@ -21,7 +21,7 @@ const words: Readonly<Record<EventKind, string>> = {
   violation: '✗',
 };
 
-const styles: Partial<Record<EventKind, Parameters<typeof styleText>[0]>> = {
+const styles: Partial<Record<EventKind, Style>> = {
   fault: 'yellow',
   heal: 'green',
   leader: ['bold', 'cyan'],
@@ -40,7 +40,7 @@ export function formatEvent(
   const stamp = `${(time / 1000).toFixed(4).padStart(10)} s`;
   const line = `${stamp}  ${strip === '' ? '' : `${strip}  `}${words[kind].padEnd(7)}  ${who.padEnd(6)} ${text}`;
   const style = styles[kind];
-  return colour && style !== undefined ? styleText(style, line, { validateStream: false }) : line;
+  return colour && style !== undefined ? styled(style, line) : line;
 }
 
 /** The line that explains the letters; printed before the first one. */

@@ -1,7 +1,6 @@
 /** `skein blob put|get|ls|verify|pin|unpin|gc|rm`: files by what they hold. */
 import path from 'node:path';
 import { Readable } from 'node:stream';
-import { pipeline } from 'node:stream/promises';
 import type { Command } from 'commander';
 import type { BlobFile } from '../core/cell/types.ts';
 import type { Cid } from '../core/lib/ids.ts';
@@ -121,7 +120,7 @@ async function get(io: CliIo, cid: string, flags: BlobFlags): Promise<ExitCode> 
   const client = clientFor(io, flags);
   const api = pathOf(cid);
   const { out } = flags;
-  if (out === undefined && io.stdout.isTTY === true) {
+  if (out === undefined && io.stdout.isTTY) {
     throw new SkeinError('OPTION_INVALID', 'A file is not written to a terminal', {
       hint: 'Name a file with --out FILE, redirect stdout, or insist with --out -.',
     });
@@ -130,7 +129,7 @@ async function get(io: CliIo, cid: string, flags: BlobFlags): Promise<ExitCode> 
   if (file !== undefined) await checkPlace(file);
   await untilHere((text) => line(io.stderr, text), client, api);
   if (file === undefined) {
-    await pipeline(await client.download(`${api}/content`), io.stdout, { end: false });
+    await io.stdout.copyUnsanitized(await client.download(`${api}/content`));
     return exitCodes.ok;
   }
   return savingFiles(io, async (saver) => {

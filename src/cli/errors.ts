@@ -1,7 +1,7 @@
 /** Errors as people see them: what, where, and what to do. Always on stderr, so that data can be piped. */
 import { hintOf } from '../error-hints.ts';
 import { isSkeinError, SkeinError } from '../errors.ts';
-import { harmless, painter } from './format.ts';
+import { painter } from './format.ts';
 import { hasColour, line, type CliIo } from './io.ts';
 
 const PROBLEMS_SHOWN_MAX = 20;
@@ -10,13 +10,13 @@ export function printError(io: CliIo, error: unknown): void {
   const paint = painter(hasColour(io, io.stderr));
   if (!isSkeinError(error)) {
     const stack = error instanceof Error ? (error.stack ?? error.message) : String(error);
-    line(io.stderr, `${paint('red', 'error')}: this is a bug in Skein: ${harmless(stack)}`);
+    line(io.stderr, `${paint('red', 'error')}: this is a bug in Skein: ${stack}`);
     return;
   }
-  line(io.stderr, `${paint('red', 'error')} ${error.code}: ${harmless(error.message)}`);
+  line(io.stderr, `${paint('red', 'error')} ${error.code}: ${error.message}`);
   for (const place of placesOf(error)) line(io.stderr, `  ${place}`);
   const hint = typeof error.data['hint'] === 'string' ? error.data['hint'] : hintOf(error.code);
-  if (hint !== '') line(io.stderr, `${paint('dim', 'hint')}: ${harmless(hint)}`);
+  if (hint !== '') line(io.stderr, `${paint('dim', 'hint')}: ${hint}`);
 }
 
 /** Places in a request, by JSON path. Those of a pipeline file are in the message itself, with their lines. */
@@ -25,7 +25,8 @@ function placesOf(error: SkeinError): string[] {
   if (!Array.isArray(problems) || error.code !== 'REQUEST_INVALID') return [];
   return problems
     .slice(0, PROBLEMS_SHOWN_MAX)
-    .map((problem: { path?: unknown; message?: unknown }) =>
-      harmless(`${String(problem.path)}: ${String(problem.message)}`),
+    .map(
+      (problem: { path?: unknown; message?: unknown }) =>
+        `${String(problem.path)}: ${String(problem.message)}`,
     );
 }

@@ -1,7 +1,7 @@
 /** Values as people read them. */
-import { styleText } from 'node:util';
 import type { Trouble } from '../core/lib/trouble.ts';
 import type { ModuleJson } from '../io/http/run-views.ts';
+import { sanitize, styled } from '../terminal/sanitize.ts';
 
 /** `00:00:08`; hours go on beyond two digits. */
 export function clock(ms: number): string {
@@ -65,20 +65,6 @@ export function nodeLabel(name: string, id: string): string {
   return id === '' ? name : `${name} (${shortPeer(id)})`;
 }
 
-/* oxlint-disable no-control-regex -- these are what must not reach the terminal */
-const ESCAPE_SEQUENCE =
-  /\u001b(?:\[[0-?]*[ -/]*[@-~]|\][^\u0007\u001b]*(?:\u0007|\u001b\\)?|[@-Z\\-_])/g;
-const CONTROL = /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u2028\u2029\u202a-\u202e\u2066-\u2069]/g;
-/* oxlint-enable no-control-regex */
-
-/**
- * Text from elsewhere (module names, output tails, notes) without what would steer the terminal: escape sequences and
- * control characters other than tab and line feed.
- */
-export function harmless(text: string): string {
-  return text.replaceAll(ESCAPE_SEQUENCE, '').replaceAll(CONTROL, '');
-}
-
 /** Of a line that was written over, as progress bars are, what a terminal shows in the end. */
 export function asWrittenLast(line: string): string {
   const whole = line.replace(/\r+$/, '');
@@ -86,16 +72,14 @@ export function asWrittenLast(line: string): string {
 }
 
 export function oneLine(text: string): string {
-  return harmless(text).replaceAll(/\s+/g, ' ').trim();
+  return sanitize(text).replaceAll(/\s+/g, ' ').trim();
 }
 
 export type Colour = 'green' | 'red' | 'yellow' | 'cyan' | 'magenta' | 'blue' | 'dim' | 'bold';
 
 /** @returns a painter that does nothing when colours are off. */
 export function painter(on: boolean): (colour: Colour, text: string) => string {
-  return on
-    ? (colour, text) => styleText(colour, text, { validateStream: false })
-    : (_colour, text) => text;
+  return on ? styled : (_colour, text) => text;
 }
 
 /** `encode`, or of an item `test (linux, 3.10)`: commands take both. */

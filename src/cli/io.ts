@@ -1,15 +1,11 @@
 /** What a verb may touch of the process; tests hand in their own. */
-import type { Writable } from 'node:stream';
+import type { TerminalOutput } from '../terminal/output.ts';
+import { stderr, stdout } from '../terminal/standard-streams.ts';
 import { ignoresHangup } from './hangup.ts';
 
-export interface Output extends Writable {
-  readonly isTTY?: boolean;
-  readonly columns?: number;
-}
-
 export interface CliIo {
-  readonly stdout: Output;
-  readonly stderr: Output;
+  readonly stdout: TerminalOutput;
+  readonly stderr: TerminalOutput;
   readonly stdin: AsyncIterable<Buffer | string>;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly cwd: string;
@@ -29,8 +25,8 @@ const DOUBLED_SIGNAL_MS = 100;
 /** @param isWrapped a wrapper on an old Node.js started this process and passes signals on. */
 export function processIo(isWrapped: boolean): CliIo {
   return {
-    stdout: process.stdout,
-    stderr: process.stderr,
+    stdout,
+    stderr,
     stdin: process.stdin,
     env: process.env,
     cwd: process.cwd(),
@@ -50,20 +46,20 @@ export function processIo(isWrapped: boolean): CliIo {
   };
 }
 
-export function line(output: Output, text: string): void {
+export function line(output: TerminalOutput, text: string): void {
   output.write(`${text}\n`);
 }
 
 /** A block that is painted over again and again: only where somebody watches a capable terminal. */
 export function isLive(io: CliIo): boolean {
-  return io.stdout.isTTY === true && io.env['TERM'] !== 'dumb' && !isSet(io.env['CI']);
+  return io.stdout.isTTY && io.env['TERM'] !== 'dumb' && !isSet(io.env['CI']);
 }
 
-export function hasColour(io: CliIo, output: Output): boolean {
+export function hasColour(io: CliIo, output: TerminalOutput): boolean {
   if (isSet(io.env['NO_COLOR'])) return false;
   const forced = io.env['FORCE_COLOR'];
   if (forced !== undefined) return forced !== '0' && forced !== 'false';
-  return output.isTTY === true && io.env['TERM'] !== 'dumb';
+  return output.isTTY && io.env['TERM'] !== 'dumb';
 }
 
 function isSet(value: string | undefined): boolean {

@@ -1,5 +1,7 @@
 /** How what modules print is shown: as it is for one module, a line at a time with the module's name for several. */
 import type { LogEventJson } from '../io/http/event-views.ts';
+import type { LogWriter } from '../terminal/output.ts';
+import { render } from '../terminal/sanitize.ts';
 import { oneLine, painter, type Colour } from './format.ts';
 import { hasColour, line, type CliIo } from './io.ts';
 import { LOG_LINE_BYTES_MAX, LOG_NAME_WIDTH_MAX } from './limits.ts';
@@ -29,6 +31,9 @@ export const logColours: readonly Colour[] = ['cyan', 'green', 'yellow', 'magent
 /** The lines of one module. */
 export class LogLines {
   readonly #init: LogLinesInit;
+  readonly #writer: LogWriter;
+  /** The module's name as it precedes each line; '' if lines have no prefix. */
+  readonly #label: string;
   readonly #prefix: Buffer;
   readonly #reset: boolean;
   /** To be written at the end of an event, all at once: with a write for each line most of the time goes into writing. */
@@ -50,11 +55,13 @@ export class LogLines {
     this.#init = init;
     const { io, name, width, colour, tail } = init;
     const coloured = hasColour(io, io.stdout);
-    this.#prefix = Buffer.from(
+    this.#label =
       name === ''
         ? ''
-        : `${painter(coloured)(colour, oneLine(name).padEnd(Math.min(width, LOG_NAME_WIDTH_MAX)))} | `,
-    );
+        : `${painter(coloured)(colour, oneLine(name).padEnd(Math.min(width, LOG_NAME_WIDTH_MAX)))} | `;
+    this.#prefix = Buffer.from(render(this.#label));
+    // A line that is redrawn would overwrite the name in front of it.
+    this.#writer = io.stdout.logWriter({ colours: coloured, redraw: name === '' });
     // Or the colour of one module's line would go on in the next one's.
     this.#reset = coloured && name !== '';
     if (tail !== undefined) this.#held = [];
@@ -63,14 +70,16 @@ export class LogLines {
   take(event: LogEventJson): void {
     this.#read(event);
     this.#write();
-    if (event.type === 'end') clearTimeout(this.#unended);
-    else if (this.#openBytes > 0 && this.#prefix.length > 0 && this.#held === undefined)
+    if (event.type === 'end') {
+      clearTimeout(this.#unended);
+      this.#writer.end();
+    } else if (this.#openBytes > 0 && this.#prefix.length > 0 && this.#held === undefined)
       this.#unended ??= setTimeout(() => this.#showUnended(), this.#unendedMs).unref();
   }
 
   #write(): void {
     if (this.#ready.length === 0) return;
-    this.#init.io.stdout.write(Buffer.concat(this.#ready));
+    this.#writer.write(Buffer.concat(this.#ready));
     this.#ready = [];
   }
 
@@ -118,7 +127,7 @@ export class LogLines {
 
   /** Words that are not the module's own go where they do not mix with what it printed. */
   #note(text: string): void {
-    line(this.#init.io.stderr, `${this.#prefix.toString()}--- ${text}`);
+    line(this.#init.io.stderr, `${this.#label}--- ${text}`);
   }
 
   #output(bytes: Buffer): void {

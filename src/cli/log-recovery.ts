@@ -41,7 +41,7 @@ export async function check(
   const aside = isAside(place.folder) ? [] : foldersAside(place.dataDir);
   const logs = [place.folder, ...aside].map((folder) => checkLog(folder, node));
   if (output === 'table' || output === 'wide') line(io.stdout, logs.map(describe).join('\n\n'));
-  else if (output === 'name') for (const { folder } of logs) line(io.stdout, folder);
+  else if (output === 'name') for (const { folder } of logs) io.stdout.writeData(`${folder}\n`);
   else printData(io, output, { ...dataOf(logs[0]!), setAside: logs.slice(1).map(dataOf) });
   return logs[0]!.inspected.type === 'damaged' ? exitCodes.runFailed : exitCodes.ok;
 }
@@ -135,7 +135,7 @@ async function perform(
 }
 
 async function confirmed(io: CliIo): Promise<boolean> {
-  if (io.stdout.isTTY !== true)
+  if (!io.stdout.isTTY)
     throw new SkeinError('OPTION_INVALID', 'Nothing was changed: without a terminal, say --yes');
   io.stdout.write('Go on? [y/N] ');
   for await (const chunk of io.stdin) return /^y(?:es)?$/i.test(String(chunk).trim());

@@ -65,8 +65,8 @@ function buildProgram(context: UpContext): Command {
     .exitOverride()
     .showSuggestionAfterError(true)
     .configureOutput({
-      writeOut: (text) => void io.stdout.write(text),
-      writeErr: (text) => void io.stderr.write(text),
+      writeOut: (text) => io.stdout.write(text),
+      writeErr: (text) => io.stderr.write(text),
       outputError: () => undefined,
     })
     .addHelpText('after', () => `\n${nodeOptionsHelp()}`);

@@ -67,7 +67,7 @@ async function open(io: CliIo, flags: OpenFlags): Promise<ExitCode> {
 function browserOf({ env, stdout }: CliIo): readonly string[] | undefined {
   const named = env['BROWSER'] ?? '';
   if (named !== '') return [named];
-  if (stdout.isTTY !== true || (env['SSH_CONNECTION'] ?? '') !== '') return undefined;
+  if (!stdout.isTTY || (env['SSH_CONNECTION'] ?? '') !== '') return undefined;
   if (process.platform === 'darwin') return ['open'];
   if (process.platform === 'win32') return ['explorer'];
   return (env['DISPLAY'] ?? env['WAYLAND_DISPLAY'] ?? '') === '' ? undefined : ['xdg-open'];

@@ -1,6 +1,7 @@
 /** `-o`: the same data for people and for programs. */
 import { Option } from 'commander';
-import { stringify } from 'yaml';
+import { Document, visit } from 'yaml';
+import { hasControls } from '../terminal/sanitize.ts';
 import { line, type CliIo } from './io.ts';
 import { table, type Column } from './table.ts';
 
@@ -33,10 +34,10 @@ export function printList<T>(io: CliIo, format: Format, listing: Listing<T>): vo
     case 'yaml':
       return printData(io, format, whole);
     case 'jsonl':
-      for (const row of rows) line(io.stdout, JSON.stringify(row));
+      for (const row of rows) printData(io, format, row);
       return;
     case 'name':
-      for (const row of rows) line(io.stdout, name(row));
+      for (const row of rows) io.stdout.writeData(`${name(row)}\n`);
       return;
     case 'table':
     case 'wide':
@@ -48,8 +49,21 @@ export function printList<T>(io: CliIo, format: Format, listing: Listing<T>): vo
 }
 
 export function printData(io: CliIo, format: 'json' | 'jsonl' | 'yaml', data: unknown): void {
-  if (format === 'yaml') io.stdout.write(stringify(data));
-  else line(io.stdout, format === 'json' ? JSON.stringify(data, null, 2) : JSON.stringify(data));
+  io.stdout.writeEncoded(
+    format === 'yaml' ? yamlOf(data) : `${JSON.stringify(data, null, format === 'json' ? 2 : 0)}\n`,
+  );
+}
+
+/** YAML can escape a control character only within double quotes. */
+function yamlOf(data: unknown): string {
+  const document = new Document(data);
+  visit(document, {
+    Scalar(_key, scalar) {
+      if (typeof scalar.value === 'string' && hasControls(scalar.value))
+        scalar.type = 'QUOTE_DOUBLE';
+    },
+  });
+  return document.toString();
 }
 
 /** One thing: for people by `people`, for programs as data. */
@@ -61,6 +75,6 @@ export function printOne(
   people: () => string,
 ): void {
   if (format === 'table' || format === 'wide') line(io.stdout, people());
-  else if (format === 'name') line(io.stdout, name);
+  else if (format === 'name') io.stdout.writeData(`${name}\n`);
   else printData(io, format, data);
 }

@@ -58,7 +58,7 @@ async function importFile(
     scale: scale ?? 1,
     burn: burn ?? false,
   });
-  if (out === undefined) io.stdout.write(yaml);
+  if (out === undefined) io.stdout.writeEncoded(yaml);
   else await writeOut(resolve(io.cwd, out), out, yaml, force);
   const edges = workflow.tasks.reduce((sum, { parents }) => sum + parents.length, 0);
   line(
@@ -89,7 +89,7 @@ async function importWritten(
     file === '-' ? () => undefined : besideOf(resolve(io.cwd, file)),
   );
   if (first === undefined) return exitCodes.ok;
-  if (out === undefined) io.stdout.write(first.yaml);
+  if (out === undefined) io.stdout.writeEncoded(first.yaml);
   else {
     for (const { name, yaml } of parts) {
       const beside = join(dirname(out), name);

@@ -2,6 +2,7 @@
 import { Option, type Command } from 'commander';
 import { exitCodes, type ExitCode } from './exit-codes.ts';
 import { line } from './io.ts';
+import { printData } from './output.ts';
 import { onlyOption, type ParamFlags } from './params.ts';
 import { addImport } from './pipeline-import.ts';
 import { addPlan } from './pipeline-plan.ts';
@@ -50,7 +51,9 @@ export const addPipeline: AddVerb = (program, context) => {
         import('../pipeline/graph.ts'),
         compileFile(io, file, flags),
       ]);
-      line(io.stdout, formatGraph(spec, flags.format));
+      const graph = formatGraph(spec, flags.format);
+      if (flags.format === 'json') io.stdout.writeEncoded(`${graph}\n`);
+      else line(io.stdout, graph);
       return ok;
     }),
   );
@@ -61,7 +64,7 @@ export const addPipeline: AddVerb = (program, context) => {
     .action(
       action(context, async (): Promise<ExitCode> => {
         const { pipelineSchema } = await import('../pipeline/schema.ts');
-        line(io.stdout, JSON.stringify(pipelineSchema(), null, 2));
+        printData(io, 'json', pipelineSchema());
         return ok;
       }),
     );

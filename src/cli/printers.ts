@@ -1,9 +1,9 @@
 /** How a followed run is shown: a repainted block on a terminal, plain lines elsewhere, events for programs. */
-import { createLogUpdate } from 'log-update';
 import type { RunEventJson } from '../io/http/event-views.ts';
 import type { RunJson } from '../io/http/run-views.ts';
 import { oneLine, painter } from './format.ts';
 import { hasColour, line, type CliIo } from './io.ts';
+import { printData } from './output.ts';
 import { hedgeLine, liveBlock, progressLine, transitionLine } from './render.ts';
 import type { RunTracker, Transition } from './tracker.ts';
 
@@ -56,7 +56,7 @@ const silentPrinter: FollowPrinter = {
 
 function eventPrinter(io: CliIo): FollowPrinter {
   const print = (event: RunEventJson | undefined): void => {
-    if (event !== undefined) line(io.stdout, JSON.stringify(event));
+    if (event !== undefined) printData(io, 'jsonl', event);
   };
   return {
     ...silentPrinter,
@@ -105,7 +105,7 @@ function pausedWords(on: boolean, reason: string): string {
 /** Finished modules scroll away above as plain lines, what runs stays below in one block. */
 function livePrinter(io: CliIo): FollowPrinter {
   const paint = painter(hasColour(io, io.stdout));
-  const paintBlock = createLogUpdate(io.stdout as NodeJS.WriteStream);
+  const block = io.stdout.liveBlock();
   let known: { readonly view: RunJson; readonly tracker: RunTracker } | undefined;
   let repaint: NodeJS.Timeout | undefined;
   let ticks: NodeJS.Timeout | undefined;
@@ -114,7 +114,7 @@ function livePrinter(io: CliIo): FollowPrinter {
     clearTimeout(repaint);
     repaint = undefined;
     if (known !== undefined)
-      paintBlock(liveBlock(known.view, known.tracker, io.now(), paint, waiting));
+      block.paint(liveBlock(known.view, known.tracker, io.now(), paint, waiting));
   };
   const soon = (): void => void (repaint ??= setTimeout(draw, REPAINT_MS));
   return {
@@ -126,13 +126,12 @@ function livePrinter(io: CliIo): FollowPrinter {
     changed(transition) {
       const text = known && transitionLine(known.tracker, transition, paint);
       const { phase } = transition.module;
-      if (text !== undefined && phase !== 'claimed' && phase !== 'running')
-        paintBlock.persist(text);
+      if (text !== undefined && phase !== 'claimed' && phase !== 'running') block.persist(text);
       soon();
     },
     runEvent: soon,
     copy(event) {
-      if (known !== undefined) paintBlock.persist(hedgeLine(known.tracker, event, paint));
+      if (known !== undefined) block.persist(hedgeLine(known.tracker, event, paint));
       soon();
     },
     waits(why) {
@@ -140,14 +139,13 @@ function livePrinter(io: CliIo): FollowPrinter {
       soon();
     },
     paused(on, reason) {
-      paintBlock.persist(pausedWords(on, reason));
+      block.persist(pausedWords(on, reason));
       soon();
     },
     end() {
       clearInterval(ticks);
       clearTimeout(repaint);
-      paintBlock.clear();
-      paintBlock.done();
+      block.end();
     },
   };
 }

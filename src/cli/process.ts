@@ -8,16 +8,16 @@ export async function runProcess(argv: readonly string[]): Promise<void> {
   const isWrapped = followWrapper();
   let startsNode = false;
   let isHeard = true;
-  for (const stream of [process.stdout, process.stderr]) {
-    // `skein runs list | head`: the reader has seen enough.
-    stream.on('error', (error: NodeJS.ErrnoException) => {
-      isHeard = false;
-      // Its log has no reader any more, or no room; what it executes has nothing to do with that.
-      if (startsNode) return;
-      if (error.code === 'EPIPE') process.exit(0);
-      throw error;
-    });
-  }
+  // `skein runs list | head`: the reader has seen enough.
+  const onError = (error: NodeJS.ErrnoException): void => {
+    isHeard = false;
+    // Its log has no reader any more, or no room; what it executes has nothing to do with that.
+    if (startsNode) return;
+    if (error.code === 'EPIPE') process.exit(0);
+    throw error;
+  };
+  process.stdout.on('error', onError);
+  process.stderr.on('error', onError);
   const startNode = async () => {
     startsNode = true;
     weighBuffersWithHeap();

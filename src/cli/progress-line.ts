@@ -7,7 +7,6 @@ const SILENT_MS = 700;
 const REPAINT_MS = 200;
 /** A file that keeps what is said gets a line so often. */
 const LINE_MS = 30_000;
-const CLEAR = '\r\u001b[K';
 
 export class ProgressLine {
   readonly #io: CliIo;
@@ -18,7 +17,7 @@ export class ProgressLine {
   constructor(io: CliIo) {
     this.#io = io;
     this.#began = io.now();
-    this.#isTerminal = io.stderr.isTTY === true && io.env['TERM'] !== 'dumb';
+    this.#isTerminal = io.stderr.isTTY && io.env['TERM'] !== 'dumb';
   }
 
   /** @param text only made when it is shown. */
@@ -29,15 +28,14 @@ export class ProgressLine {
     this.#shownAt = now;
     const { stderr } = this.#io;
     if (!this.#isTerminal) return line(stderr, text());
-    // A line that is wrapped could not be written over.
-    stderr.write(`${CLEAR}${text().slice(0, (stderr.columns ?? 80) - 1)}`);
+    stderr.replaceLine(text());
   }
 
   /** Whatever is printed next begins on a line of its own. @param text stays; '' = nothing does. Only where something was shown. */
   end(text = ''): void {
     if (this.#shownAt === -Infinity) return;
     this.#shownAt = -Infinity;
-    if (this.#isTerminal) this.#io.stderr.write(CLEAR);
+    if (this.#isTerminal) this.#io.stderr.replaceLine('');
     if (text !== '') line(this.#io.stderr, text);
   }
 }

@@ -5,11 +5,11 @@ import { sizeText } from '../core/lib/size-text.ts';
 import type { ModuleExplanationJson, RunExplanationJson } from '../io/http/queue-views.ts';
 import type { RunEventJson, RunProgressJson } from '../io/http/event-views.ts';
 import type { ModuleJson, RunJson } from '../io/http/run-views.ts';
+import { sanitize } from '../terminal/sanitize.ts';
 import {
   asWrittenLast,
   clock,
   estimate,
-  harmless,
   oneLine,
   pausedText,
   timeOf,
@@ -289,7 +289,7 @@ export function failureBlocks(
     const tail = tails
       ? module.tail
           .split('\n')
-          .map((text) => harmless(asWrittenLast(text)).trimEnd())
+          .map((text) => sanitize(asWrittenLast(text)).trimEnd())
           .filter((text) => text !== '')
           .slice(-TAIL_LINES_MAX)
       : [];

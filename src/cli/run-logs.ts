@@ -4,9 +4,10 @@ import type { LogEventJson, RunEventJson } from '../io/http/event-views.ts';
 import type { ModuleJson, RunJson } from '../io/http/run-views.ts';
 import type { Client } from './client.ts';
 import { titleOf } from './format.ts';
-import { line, type CliIo } from './io.ts';
+import type { CliIo } from './io.ts';
 import { LOG_STREAMS_MAX } from './limits.ts';
 import { logColours, LogLines } from './log-lines.ts';
+import { printData } from './output.ts';
 
 /** Prints one event of one module. */
 export type Print = (module: string, event: LogEventJson) => void;
@@ -53,7 +54,7 @@ export class LogReader {
 
 /** The events of the API, each with its module. */
 export function jsonLines(io: CliIo): Print {
-  return (module, event) => line(io.stdout, JSON.stringify({ module, ...event }));
+  return (module, event) => printData(io, 'jsonl', { module, ...event });
 }
 
 /** Who hears of items while they come. */

@@ -229,7 +229,7 @@ async function viewPipeline(io: CliIo, run: string, flags: ShowFlags): Promise<E
     });
   if (flags.output === 'json' || flags.output === 'yaml' || flags.output === 'jsonl')
     printData(io, flags.output, found);
-  else io.stdout.write(text.endsWith('\n') ? text : `${text}\n`);
+  else io.stdout.writeData(text.endsWith('\n') ? text : `${text}\n`);
   return exitCodes.ok;
 }
 

@@ -68,7 +68,7 @@ function camel(flag: string): string {
 async function up({ io, startNode }: UpContext, flags: FlagValues): Promise<ExitCode> {
   const options = resolveOptions(flags, io.env);
   const isPretty =
-    options.logFormat === 'pretty' || (options.logFormat === 'auto' && io.stdout.isTTY === true);
+    options.logFormat === 'pretty' || (options.logFormat === 'auto' && io.stdout.isTTY);
   let { name } = options;
   const counts = eventCounts();
   const observer = tee(

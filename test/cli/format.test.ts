@@ -2,18 +2,11 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
-import {
-  age,
-  asWrittenLast,
-  clock,
-  estimate,
-  harmless,
-  nodeLabel,
-  oneLine,
-} from '../../src/cli/format.ts';
+import { age, asWrittenLast, clock, estimate, nodeLabel, oneLine } from '../../src/cli/format.ts';
 import { newRequestKey } from '../../src/cli/request-key.ts';
 import { table } from '../../src/cli/table.ts';
 import { uuidV7Time } from '../../src/core/lib/uuid-v7.ts';
+import { sanitize } from '../../src/terminal/sanitize.ts';
 
 test('durations', () => {
   assert.deepEqual([0, 499, 8000, 3_600_000, 359_999_000, -5].map(clock), [
@@ -52,7 +45,7 @@ test('of a line that was written over the last text counts', () => {
 
 test('text from elsewhere cannot steer the terminal', () => {
   assert.equal(
-    harmless(
+    sanitize(
       'a\u001b[31mred\u001b[0m\u001b]0;title\u0007b\u001b]8;;http://x\u001b\\link\r\n\tc\u202e',
     ),
     'aredblink\n\tc',
@@ -61,7 +54,7 @@ test('text from elsewhere cannot steer the terminal', () => {
   fc.assert(
     fc.property(fc.string({ unit: 'binary' }), (text) =>
       assert.equal(
-        Array.from(harmless(text)).some(
+        Array.from(sanitize(text)).some(
           (letter) => /\p{Cc}/u.test(letter) && letter !== '\n' && letter !== '\t',
         ),
         false,

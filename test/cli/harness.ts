@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Writable } from 'node:stream';
 import type { TestContext } from 'node:test';
-import type { CliIo, Output, StopSignal } from '../../src/cli/io.ts';
+import type { CliIo, StopSignal } from '../../src/cli/io.ts';
 import { main } from '../../src/cli/main.ts';
 import type { Json } from '../../src/core/cell/types.ts';
 import { listenHttp, type HttpListener } from '../../src/io/http/listen.ts';
@@ -13,6 +13,7 @@ import type { StartNode } from '../../src/io/running-node.ts';
 import type { Note } from '../../src/ports/observer.ts';
 import { FAKE_START, FakeNode, fakeSpec } from '../support/fake-node.ts';
 import { sharedBlobs } from '../support/node-blobs.ts';
+import { TerminalOutput } from '../../src/terminal/output.ts';
 
 export interface CliResult {
   readonly code: number;
@@ -88,8 +89,8 @@ export class TestBed {
     const err = new Capture(options.tty === true);
     const listeners = new Map<StopSignal, Set<() => void>>();
     const io: CliIo = {
-      stdout: out,
-      stderr: err,
+      stdout: new TerminalOutput(out),
+      stderr: new TerminalOutput(err),
       stdin: (async function* () {
         yield options.stdin ?? '';
       })(),
@@ -121,7 +122,7 @@ export class TestBed {
   }
 }
 
-class Capture extends Writable implements Output {
+class Capture extends Writable {
   text = '';
   readonly isTTY: boolean;
   readonly columns = 100;

@@ -9,6 +9,7 @@ import { LogLines } from '../../src/cli/log-lines.ts';
 import { SkeinError } from '../../src/errors.ts';
 import type { LogEvent } from '../../src/runtime/api.ts';
 import { FakeNode, fakeSpec } from '../support/fake-node.ts';
+import { TerminalOutput } from '../../src/terminal/output.ts';
 import { parseLines, TestBed } from './harness.ts';
 
 function printed(
@@ -327,7 +328,8 @@ test('lines that are written over are seen while they move, and their ends once'
   const stdout = new Writable({
     write: (chunk: Buffer, _encoding, done) => (written.push(chunk.toString()), done()),
   });
-  const io = { stdout, stderr: stdout, env: {} } as unknown as CliIo;
+  const output = new TerminalOutput(stdout);
+  const io = { stdout: output, stderr: output, env: {} } as unknown as CliIo;
   const lines = new LogLines({ io, name: 'get', width: 3, colour: 'cyan', tail: undefined });
   let offset = 0;
   const print = (text: string): string[] => {

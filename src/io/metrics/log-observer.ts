@@ -1,15 +1,15 @@
 /** Notes → log lines: one JSON object a line for machines, short lines for people. */
-import type { Writable } from 'node:stream';
-import { styleText } from 'node:util';
 import { pino } from 'pino';
 import type { Note, NoteLevel, Observer } from '../../ports/observer.ts';
+import type { TerminalOutput } from '../../terminal/output.ts';
+import { styled } from '../../terminal/sanitize.ts';
 import { mask, maskText } from './masking.ts';
 
 export interface LogInit {
   /** Notes below this level are dropped. */
   readonly level: NoteLevel;
   readonly format: 'json' | 'pretty';
-  readonly output: Writable;
+  readonly output: TerminalOutput;
   /** In every line, e.g. `{ node: 'node1' }`; asked each time, since a name may become known only later. */
   readonly bindings?: () => Readonly<Record<string, unknown>>;
   /** Texts that are never shown, whatever they stand in. */
@@ -49,7 +49,7 @@ function jsonWriter({ output, bindings = () => ({}), now = Date.now }: LogInit):
       serializers: { err: (err: unknown) => err },
       formatters: { level: (label) => ({ level: label }) },
     },
-    { write: (text: string) => void output.write(text) },
+    { write: (text: string) => output.writeEncoded(text) },
   );
   return ({ level, event, message, data }) => {
     const own = Object.entries(data).map(
@@ -63,7 +63,7 @@ const colours = { debug: 'dim', info: 'cyan', warn: 'yellow', error: 'red' } as 
 
 function prettyWriter({ output, colour = false, now = Date.now }: LogInit): Write {
   const paint = (style: (typeof colours)[NoteLevel], text: string): string =>
-    colour ? styleText(style, text, { validateStream: false }) : text;
+    colour ? styled(style, text) : text;
   return ({ level, message, data }) => {
     const at = new Date(now());
     const two = (value: number): string => String(value).padStart(2, '0');
@@ -78,9 +78,9 @@ function prettyWriter({ output, colour = false, now = Date.now }: LogInit): Writ
         : err === undefined
           ? ''
           : ` ${shown(err)}`;
-    output.write(
-      `${paint('dim', time)} ${paint(colours[level], level.toUpperCase().padEnd(5))} ${message}${pairs === '' ? '' : ` ${paint('dim', pairs)}`}${stack}\n`,
-    );
+    const entry = `${paint('dim', time)} ${paint(colours[level], level.toUpperCase().padEnd(5))} ${message}${pairs === '' ? '' : ` ${paint('dim', pairs)}`}${stack}`;
+    // Continuation lines are indented, so that a line feed in a name or a reason cannot forge an entry.
+    output.write(`${entry.replaceAll('\n', '\n  ')}\n`);
   };
 }
 

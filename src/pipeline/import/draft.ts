@@ -1,5 +1,6 @@
 /** A pipeline file as it is put together: keys in order, with comments between them. */
 import { stringify } from 'yaml';
+import { escapeControls, hasControls } from '../../terminal/sanitize.ts';
 import type { Plain } from './node.ts';
 
 /** Lists and maps up to this length stand on one line. */
@@ -55,7 +56,8 @@ export class Draft {
   }
 
   toYaml(): string {
-    return `${this.#lines('').join('\n')}\n`;
+    // Control characters occur only in comments and within double quotes.
+    return escapeControls(`${this.#lines('').join('\n')}\n`);
   }
 
   #lines(indent: string): string[] {
@@ -99,7 +101,7 @@ function entryLines(key: string, value: Plain, indent: string): string[] {
 function block(text: string, indent: string): string {
   const body = text.replace(/\n+$/, '');
   // What a block of lines cannot hold as it is.
-  if (/[^\n\t\P{C}]|\r|^\n/u.test(body)) return JSON.stringify(text);
+  if (/[^\n\t\P{C}]|^\n/u.test(body) || hasControls(body)) return JSON.stringify(text);
   return `${body.startsWith(' ') ? '|2' : '|'}\n${body.replaceAll(/^(?=.)/gm, `${indent}  `)}`;
 }
 
@@ -125,7 +127,7 @@ function scalar(value: string | number | boolean | null): string {
   })
     .trim()
     .slice(1, -1);
-  return text.includes('\n') ? JSON.stringify(value) : text;
+  return text.includes('\n') || hasControls(text) ? JSON.stringify(value) : text;
 }
 
 /** Words that readers of YAML 1.1 take for something else than text. */

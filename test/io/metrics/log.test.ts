@@ -12,12 +12,19 @@ import {
   tee,
 } from '../../../src/io/metrics/observers.ts';
 import type { Note } from '../../../src/ports/observer.ts';
+import { TerminalOutput } from '../../../src/terminal/output.ts';
 
 const at = Date.UTC(2026, 2, 1, 12, 0, 0, 5);
 
 function log(notes: readonly Note[], init: Partial<LogInit> = {}): string {
   const output = new PassThrough();
-  const observer = logObserver({ level: 'debug', format: 'json', output, now: () => at, ...init });
+  const observer = logObserver({
+    level: 'debug',
+    format: 'json',
+    output: new TerminalOutput(output),
+    now: () => at,
+    ...init,
+  });
   for (const note of notes) observer.notify(note);
   return String(output.read() ?? '');
 }
@@ -93,7 +100,7 @@ test('pretty: time, level, sentence, data as pairs; a stack only for errors', ()
   assert.match(text, /^\d\d:\d\d:00\.005 INFO {2}node1 leads peer=12D3 words="two words"\n$/);
   assert.match(
     log([{ ...note, level: 'error', data: { err: new Error('boom') } }], { format: 'pretty' }),
-    /ERROR node1 leads\nError: boom\n {4}at /,
+    /ERROR node1 leads\n {2}Error: boom\n {6}at /,
   );
   assert.ok(log([note], { format: 'pretty', colour: true }).includes('\u001b[36mINFO'));
 });

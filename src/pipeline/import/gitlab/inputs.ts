@@ -11,7 +11,8 @@ interface Header {
 /** @param given what whoever includes the file says; else the defaults that stand above it count. */
 export function withInputs(text: string, given: Readonly<Record<string, Plain>>): string {
   if (!text.includes('$[[')) return text;
-  const [first] = parseAllDocuments(text);
+  // The parser would print its warnings, which quote the file, directly to stderr.
+  const [first] = parseAllDocuments(text, { logLevel: 'error' });
   const header =
     first === undefined || first.errors.length > 0 ? null : (first.toJS() as Header | null);
   const inputs = header?.spec?.inputs ?? {};

@@ -1,0 +1,118 @@
+/**
+ * The only way to stdout and stderr for the command line, the node's log and the simulator. The stream is private, so
+ * every write passes through the sanitiser or is explicitly declared to be data.
+ */
+import type { Readable, Writable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
+import { StringDecoder } from 'node:string_decoder';
+import { createLogUpdate } from 'log-update';
+import {
+  escapeControls,
+  render,
+  sanitizeLog,
+  unfinishedSequence,
+  type LogAllowance,
+} from './sanitize.ts';
+
+export interface OutputStream extends Writable {
+  readonly isTTY?: boolean;
+  readonly columns?: number;
+}
+
+/** Lines at the bottom of a terminal that are repainted in place. */
+export interface LiveBlock {
+  paint(text: string): void;
+  /** Prints text that stays above the block. */
+  persist(text: string): void;
+  /** Erases the block and restores the cursor. */
+  end(): void;
+}
+
+/** Receives the output of one module in chunks, which may end in the middle of a character or a sequence. */
+export interface LogWriter {
+  write(bytes: Buffer): void;
+  end(): void;
+}
+
+const CLEAR_LINE = '\r\u001b[K';
+const RESET_STYLE = '\u001b[0m';
+/** An unfinished escape sequence of up to this many characters is held back until the next chunk. */
+const UNFINISHED_LENGTH_MAX = 4096;
+
+export class TerminalOutput {
+  readonly #stream: OutputStream;
+
+  constructor(stream: OutputStream) {
+    this.#stream = stream;
+  }
+
+  get isTTY(): boolean {
+    return this.#stream.isTTY === true;
+  }
+
+  /** Writes text for people. It is sanitised even in a pipe, which often ends at a terminal. */
+  write(text: string): void {
+    this.#stream.write(render(text));
+  }
+
+  /** Writes JSON, or YAML whose control characters are all within double quotes. Parsers read the same values. */
+  writeEncoded(text: string): void {
+    this.#stream.write(escapeControls(text));
+  }
+
+  /** Writes text that programs need verbatim, such as a file or a key. It is sanitised only on a terminal. */
+  writeData(text: string): void {
+    this.#stream.write(this.isTTY ? render(text) : text);
+  }
+
+  /** Copies bytes unchanged. On a terminal, the caller must have the user's explicit consent. */
+  copyUnsanitized(source: Readable): Promise<void> {
+    return pipeline(source, this.#stream, { end: false });
+  }
+
+  /** Replaces the terminal's current line. The text is cut to fit, because a wrapped line cannot be replaced. */
+  replaceLine(text: string): void {
+    const line = render(text).replaceAll(/[\t\n]/g, ' ');
+    this.#stream.write(CLEAR_LINE + line.slice(0, (this.#stream.columns ?? 80) - 1));
+  }
+
+  liveBlock(): LiveBlock {
+    const update = createLogUpdate(this.#stream as NodeJS.WriteStream);
+    return {
+      paint: (text) => update(render(text)),
+      persist: (text) => update.persist(render(text)),
+      end() {
+        update.clear();
+        update.done();
+      },
+    };
+  }
+
+  /** Returns a writer that passes bytes unchanged to a pipe or file, and sanitises them on a terminal. */
+  logWriter(allowed: LogAllowance): LogWriter {
+    const stream = this.#stream;
+    if (!this.isTTY) return { write: (bytes) => void stream.write(bytes), end() {} };
+    const decoder = new StringDecoder('utf8');
+    let held = '';
+    let isStyled = false;
+    const show = (text: string): void => {
+      const safe = sanitizeLog(text, allowed);
+      const last = safe.lastIndexOf('\u001b');
+      if (last !== -1) isStyled = !safe.startsWith(RESET_STYLE, last);
+      stream.write(safe);
+    };
+    return {
+      write(bytes) {
+        const text = held + decoder.write(bytes);
+        held = unfinishedSequence(text.slice(-UNFINISHED_LENGTH_MAX));
+        show(text.slice(0, text.length - held.length));
+      },
+      end() {
+        show(held + decoder.end());
+        held = '';
+        // A colour that the module left on must not apply to what follows.
+        if (isStyled) show(RESET_STYLE);
+      },
+    };
+  }
+}
