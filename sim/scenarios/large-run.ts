@@ -3,6 +3,7 @@
  * link needs longer for it than a request waits before it is sent again, and yet the run crosses the link once per purpose.
  */
 import type { ModuleSpec } from '../../src/core/cell/types.ts';
+import { mergeViews } from '../../src/runtime/client/merge-views.ts';
 import type { SimNode } from '../sim-node.ts';
 import { CHANNEL_QUEUE_BYTES_MAX } from '../network-options.ts';
 import { modulesOf } from '../stage.ts';
@@ -43,6 +44,14 @@ export const largeRun: Scenario = {
     scene.run(5000);
     const mergedBytes = countWork(scene, first);
     scene.healAll();
+    const isShown = (node: SimNode): boolean =>
+      mergeViews(node.runtime!).some(({ bytesLeft }) => bytesLeft > 0);
+    scene.demandWithin(
+      'L12',
+      20_000,
+      () => isShown(first) && isShown(second),
+      'the status of both sides does not show the merge',
+    );
     scene.demandWithin(
       'L12',
       30_000,
@@ -55,6 +64,11 @@ export const largeRun: Scenario = {
       `the merge took ${mergedBytes()} bytes for a run of ${RUN_BYTES}`,
     );
     scene.demandSuccess(other, 20_000);
+    scene.demand(
+      'L12',
+      [first, second].every(({ runtime }) => mergeViews(runtime!).length === 0),
+      'the merge is still shown',
+    );
   },
 };
 

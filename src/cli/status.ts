@@ -2,7 +2,7 @@
 import type { StatusJson } from '../io/http/cluster-views.ts';
 import type { EndpointFlags } from './endpoints.ts';
 import { exitCodes, type ExitCode } from './exit-codes.ts';
-import { nodeLabel, oneLine, painter, pausedText, troubleText } from './format.ts';
+import { age, nodeLabel, oneLine, painter, pausedText, size, troubleText } from './format.ts';
 import { hasColour, type CliIo } from './io.ts';
 import { outputOption, printOne, type Format } from './output.ts';
 import type { Paint } from './render.ts';
@@ -53,6 +53,7 @@ function describeStatus(status: StatusJson, now: number, paint: Paint): string {
     ['Log', `${status.appliedIndex} of ${status.commitIndex} committed entries applied`],
   ];
   if (status.apart !== undefined) rows.push(['Apart', paint('yellow', apartText(status.apart))]);
+  for (const merge of status.merges ?? []) rows.push(['Merge', mergeText(merge, paint)]);
   if (status.queuePaused !== null)
     rows.push(['Queue', paint('yellow', `paused ${pausedText(status.queuePaused, now)}`)]);
   for (const { name, nodeId, ...trouble } of status.troubles ?? [])
@@ -69,6 +70,18 @@ function apartText({ nodes, yields }: NonNullable<StatusJson['apart']>): string 
   return yields
     ? `runs are left to ${names}, out of reach; gone for good? skein cluster recover`
     : `${names}, out of reach, may still execute what only one may; off? skein node vouch ${oneLine(nodes[0]?.name ?? '')}`;
+}
+
+function mergeText(merge: NonNullable<StatusJson['merges']>[number], paint: Paint): string {
+  const { from, into, forMs, runsLeft, bytesLeft, blocked } = merge;
+  const which = oneLine(`cell ${from.slice(0, 8)} into ${into.slice(0, 8)}, for ${age(forMs)}`);
+  if (blocked !== undefined)
+    return paint('red', `${which}, blocked (${oneLine(blocked.code)}): ${oneLine(blocked.text)}`);
+  const bytes = bytesLeft === 0 ? '' : `, sending ${size(bytesLeft)}`;
+  return paint(
+    'yellow',
+    `${which}, in progress: ${runsLeft} ${runsLeft === 1 ? 'run' : 'runs'} left${bytes}`,
+  );
 }
 
 function seats(list: StatusJson['voters'], paint: Paint): string {

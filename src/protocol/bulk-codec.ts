@@ -19,8 +19,13 @@ export function decodeBulk(frame: Uint8Array): BulkMessage {
 }
 
 export function encodeBeacon(beacon: Beacon): Uint8Array {
-  const { troubles, room, ...others } = beacon;
-  const capabilities = { ...beacon.capabilities, troubles, ...(room && { room }) };
+  const { troubles, room, merges, ...others } = beacon;
+  const capabilities = {
+    ...beacon.capabilities,
+    troubles,
+    ...(room && { room }),
+    ...(merges && { merges }),
+  };
   const bytes = encodeMessage(beaconCodec.fields({ ...others, capabilities }));
   if (bytes.length > BEACON_BYTES_MAX)
     throw invalid(`beacon of ${bytes.length} bytes, at most ${BEACON_BYTES_MAX}`);
@@ -32,6 +37,6 @@ export function decodeBeacon(bytes: Uint8Array): Beacon {
   if (bytes.length > BEACON_BYTES_MAX)
     throw invalid(`beacon of ${bytes.length} bytes, at most ${BEACON_BYTES_MAX}`);
   const beacon = wholeOf(beaconCodec, decodeMessage(bytes));
-  const { troubles, room, ...capabilities } = beacon.capabilities;
-  return { ...beacon, capabilities, troubles, ...(room && { room }) };
+  const { troubles, room, merges, ...capabilities } = beacon.capabilities;
+  return { ...beacon, capabilities, troubles, ...(room && { room }), ...(merges && { merges }) };
 }

@@ -19,6 +19,8 @@ export const SNAPSHOT_CHUNK_BYTES = 256 * 1024;
 export const SNAPSHOT_BYTES_MAX = 1024 * 1024 * 1024;
 /** Troubles in one beacon: those of its node, and what a leader sees of others. */
 export const TROUBLES_TOLD_MAX = 8;
+/** Merges that one beacon reports. */
+export const MERGES_TOLD_MAX = 2;
 /** Earlier names of a cell that its beacons say, the newest. */
 export const FORMER_TOLD_MAX = 4;
 /** Beacon on the gossip topic. */

@@ -34,6 +34,7 @@ import {
   BEACON_BYTES_MAX,
   FORMER_TOLD_MAX,
   LIST_LENGTH_MAX,
+  MERGES_TOLD_MAX,
   MESSAGE_BYTES_MAX,
   NAME_LENGTH_MAX,
   SNAPSHOT_CHUNK_BYTES,
@@ -332,6 +333,18 @@ const cellSighting = struct({
 /** `core/lib/trouble.ts`, with the node that has it. */
 const toldTrouble = struct({ node, code: name, text: longText, forMs: count });
 
+/** A merge as one of its two leaders sees it (`runtime/cluster/merge-reports.ts`). */
+const mergeReport = struct({
+  from: cell,
+  into: cell,
+  forMs: count,
+  runsLeft: count,
+  bytesLeft: count,
+  /** '' while the merge advances. */
+  obstacle: name,
+  detail: longText,
+});
+
 /** What is left of a machine, in bytes. */
 const machineRoom = struct({ memoryUsed: count, diskFree: count, diskTotal: count });
 
@@ -351,6 +364,8 @@ export const beaconShape = struct({
       troubles: added(0, list(toldTrouble, TROUBLES_TOLD_MAX), []),
       /** Missing where it is not known. */
       room: added(0, machineRoom),
+      /** Missing when there are none. */
+      merges: added(5, list(mergeReport, MERGES_TOLD_MAX)),
     }),
   ),
   load: real,
@@ -370,6 +385,7 @@ export type BulkMessage = Infer<typeof bulkMessage>;
 export type StopReason = Extract<WorkMessage, { type: 'stop' }>['reason'];
 export type CellSighting = Infer<typeof cellSighting>;
 export type MachineRoom = Infer<typeof machineRoom>;
+export type MergeReport = Infer<typeof mergeReport>;
 export type ToldTrouble = Infer<typeof toldTrouble>;
 
 type ToldBeacon = Infer<typeof beaconShape>;
@@ -380,4 +396,5 @@ export interface Beacon extends Omit<ToldBeacon, 'capabilities'> {
   /** What troubles it, and, said by a leader, what it sees of others. */
   readonly troubles: readonly ToldTrouble[];
   readonly room?: MachineRoom;
+  readonly merges?: readonly MergeReport[];
 }

@@ -13,10 +13,14 @@ export function encodePlain(plain: Plain): Uint8Array {
 const ITEMS_AT_ONCE = 100;
 const LEVELS = 2;
 
-/** The same bytes, in slices. */
-export function* encodePlainInSlices(plain: Plain, slice: Slice): Generator<undefined, Uint8Array> {
+/** The same bytes, in slices. @param wrappers how many lists enclose the snapshot section, if it is part of something else. */
+export function* encodePlainInSlices(
+  plain: Plain,
+  slice: Slice,
+  wrappers = 0,
+): Generator<undefined, Uint8Array> {
   const writer = new SlicedWriter();
-  yield* write(writer, plain, LEVELS, slice);
+  yield* write(writer, plain, LEVELS + wrappers, slice);
   return yield* writer.bytes(slice);
 }
 

@@ -506,6 +506,8 @@ export interface ClusterStatus {
     /** Those runs are left to them, until somebody says that they are gone for good. */
     readonly yields: boolean;
   };
+  /** Merges of this cell with others that are in progress or blocked. @default none */
+  readonly merges?: readonly MergeView[];
   /** Last entry of the log that a majority has. */
   readonly commitIndex: number;
   /** Last entry that the state of this node includes. */
@@ -518,6 +520,25 @@ export interface ClusterStatus {
   readonly queuePaused: Pause | null;
   /** What is wrong with nodes, as far as this one knows. @default nothing */
   readonly troubles?: readonly NodeTrouble[];
+}
+
+/** A merge of two cells, as one of their leaders reports it. */
+export interface MergeView {
+  /** The node that reports it. */
+  readonly nodeId: NodeId;
+  readonly name: string;
+  /** The cell that sends its runs. */
+  readonly from: string;
+  /** The cell that imports them. */
+  readonly into: string;
+  /** How long ago the merge began, in ms. */
+  readonly forMs: number;
+  /** Runs that the current phase of the merge has yet to transfer. */
+  readonly runsLeft: number;
+  /** Bytes that remain to be sent of the runs in transit. */
+  readonly bytesLeft: number;
+  /** Set while it makes no progress. The code is `unreachable`, `waiting`, `upgrade-needed`, `too-large` or `refused`. */
+  readonly blocked?: { readonly code: string; readonly text: string };
 }
 
 /** Something that is wrong with a node, with the name of the node. */

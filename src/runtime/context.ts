@@ -7,6 +7,7 @@ import type { Timer } from '../ports/clock.ts';
 import { encodeBlob, type BlobMessage } from '../protocol/blob-codec.ts';
 import type { WorkMessage } from '../protocol/messages.ts';
 import { encodeWork } from '../protocol/work-codec.ts';
+import { MergeReports } from './cluster/merge-reports.ts';
 import type { NodePorts, NodeRuntimeInit, Timing } from './init.ts';
 import { PacedSender } from './paced-sender.ts';
 import { Routine } from './routine.ts';
@@ -31,6 +32,8 @@ export class NodeContext {
   readonly troubles: Troubles;
   /** Sends whatever may be large on the work channel. */
   readonly paced: PacedSender = new PacedSender(this);
+  /** The merges that this node leads on either side, for `status`. */
+  readonly merges: MergeReports = new MergeReports(this);
   /** Set by the runtime: hands a message to this very node, as if it came from outside. */
   receiveWork: (from: NodeId, message: WorkMessage) => void = () => {};
   receiveBlob: (from: NodeId, message: BlobMessage) => void = () => {};

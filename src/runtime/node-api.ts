@@ -45,6 +45,7 @@ import type {
 import { cacheViews } from './caches/view.ts';
 import { withoutLeader, withGossip } from './client/explanations.ts';
 import type { NodeRuntime } from './node-runtime.ts';
+import { mergeViews } from './client/merge-views.ts';
 import { nodeViews } from './client/node-views.ts';
 import { listOfViews } from './client/run-list.ts';
 import type { RunPlace } from './client/run-followers.ts';
@@ -522,6 +523,7 @@ export class RuntimeNodeApi implements NodeApi {
     const leaderId = this.#runtime.leaderHint().node;
     const live = voters.filter((voter) => voter.alive).length;
     const spare = quorum ? Math.max(0, live - majorityOf(voters.length)) : 0;
+    const merges = mergeViews(this.#runtime);
     const usable = nodes.filter((node) => node.state === 'alive');
     const machines = nodes.filter((node) => node.state !== 'dead').length;
     const troubles = nodes.flatMap(({ nodeId, name, state, troubles: own = [] }) =>
@@ -541,6 +543,7 @@ export class RuntimeNodeApi implements NodeApi {
       lossesTolerated: spare,
       ...this.#safety(voters, standbys, machines),
       ...this.#apart(),
+      ...(merges.length === 0 ? {} : { merges }),
       commitIndex: replica?.raft.commitIndex ?? 0,
       appliedIndex: replica?.appliedIndex ?? 0,
       nodes: machines,

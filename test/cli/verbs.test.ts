@@ -293,6 +293,27 @@ test('what troubles a node is shown by node list, node view and status', async (
   );
 });
 
+test('status shows a merge, and why it is blocked', async (t) => {
+  const bed = new TestBed(t);
+  const { api } = await bed.serve();
+  const { nodeId, name } = api.members[1]!;
+  const merge = {
+    nodeId,
+    name,
+    from: 'a'.repeat(32),
+    into: 'b'.repeat(32),
+    forMs: 130_000,
+    runsLeft: 3,
+    bytesLeft: 0,
+  };
+  const blocked = { code: 'unreachable', text: 'no answer' };
+  api.cluster = { ...api.cluster, merges: [merge, { ...merge, blocked }] };
+  assert.deepEqual((await bed.run(['status'])).stdout.match(/(?<=^Merge: +)\S.*/gm), [
+    'cell aaaaaaaa into bbbbbbbb, for 2m, in progress: 3 runs left',
+    'cell aaaaaaaa into bbbbbbbb, for 2m, blocked (unreachable): no answer',
+  ]);
+});
+
 test('status tells leader, voters and how many losses can be taken', async (t) => {
   const bed = new TestBed(t);
   const { api, listener } = await bed.serve();

@@ -727,6 +727,17 @@ export const beacons: Beacon[] = [
     addresses: ['/ip4/1.2.3.4/tcp/1'],
     stopping: true,
     troubles: [],
+    merges: [
+      {
+        from: cell,
+        into: cell,
+        forMs: 9,
+        runsLeft: 2,
+        bytesLeft: 70_000,
+        obstacle: 'waiting',
+        detail: 'no answer',
+      },
+    ],
     cell: {
       id: cell,
       createdAt: 1,

@@ -134,7 +134,7 @@ export function adopt(state: CellState, command: Adopt): Applied {
     bytes,
   } as const;
   const all = lastPartOf(state, submit);
-  const added = addPart(state, submit);
+  const added = addPart(state, submit, 'merge chunk');
   if (added !== 'whole') return { reply: added.reply, events: [] };
   const plain = all === undefined ? undefined : state.hooks.decodeParcel(all);
   const events: CellEvent[] = [];

@@ -89,6 +89,11 @@ export const REQUEST_KEYS_MAX = 10_000;
 export const PART_BYTES_MAX = 256 * 1024;
 export const PARTS_PER_SUBMIT_MAX = 160;
 export const SUBMIT_BYTES_MAX = 32 * 1024 * 1024;
+/** Level from which a merge chunk may be larger than a submit. */
+export const LARGE_MERGE_LEVEL = 5;
+/** A run with all its results and execution history, when two clusters merge. @limit cluster */
+export const MERGE_CHUNK_BYTES_MAX = 512 * 1024 * 1024;
+export const PARTS_PER_MERGE_CHUNK_MAX = 4096;
 export const UNFINISHED_SUBMITS_MAX = 64;
 export const UNFINISHED_BYTES_MAX = 64 * 1024 * 1024;
 export const UNFINISHED_AGE_MAX_MS = 10 * 60_000;

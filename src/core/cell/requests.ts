@@ -10,6 +10,9 @@ import { uuidV7Time } from '../lib/uuid-v7.ts';
 import type { RunNumber } from '../lib/ids.ts';
 import { mutant } from '../lib/mutants.ts';
 import {
+  LARGE_MERGE_LEVEL,
+  MERGE_CHUNK_BYTES_MAX,
+  PARTS_PER_MERGE_CHUNK_MAX,
   PARTS_PER_SUBMIT_MAX,
   PART_BYTES_MAX,
   REQUEST_KEYS_MAX,
@@ -177,6 +180,7 @@ export function lastPartOf(
 export function addPart(
   state: CellState,
   command: SubmitPart,
+  of: 'submit' | 'merge chunk' = 'submit',
 ): 'whole' | { readonly reply: Reply } {
   const { requestKey: key, part, parts, bytes } = command;
   dropAbandoned(state);
@@ -186,16 +190,22 @@ export function addPart(
       reply: refuse('REQUEST_INVALID', `part ${part} of ${parts} with ${bytes.length} bytes`),
     };
   }
-  if (parts > PARTS_PER_SUBMIT_MAX || bytes.length > PART_BYTES_MAX) {
+  const mayBeLarge = of === 'merge chunk' && state.level >= LARGE_MERGE_LEVEL;
+  const partsMax = mayBeLarge ? PARTS_PER_MERGE_CHUNK_MAX : PARTS_PER_SUBMIT_MAX;
+  if (parts > partsMax || bytes.length > PART_BYTES_MAX) {
     return {
       reply: refuse(
         'REQUEST_TOO_LARGE',
-        `a submit has at most ${PARTS_PER_SUBMIT_MAX} parts of ${PART_BYTES_MAX} bytes`,
+        `a ${mayBeLarge ? of : 'submit'} has at most ${partsMax} parts of ${PART_BYTES_MAX} bytes`,
       ),
     };
   }
   if (state.unfinished.get(key)?.parts !== parts) dropUnfinished(state, key);
   if (!state.unfinished.has(key)) {
+    // A leader appends one large chunk at a time, so an earlier one was abandoned.
+    if (isLarge(command))
+      for (const [other, unfinished] of state.unfinished)
+        if (isLarge(unfinished)) dropUnfinished(state, other);
     if (state.unfinished.size >= UNFINISHED_SUBMITS_MAX)
       return { reply: refuse('LIMIT_EXCEEDED', `${UNFINISHED_SUBMITS_MAX} submits are under way`) };
     state.unfinished.set(key, {
@@ -208,15 +218,24 @@ export function addPart(
   return keepPart(state, command);
 }
 
+/** A merge chunk with more parts than any submit. It has a budget of its own, so that it does not keep submits out. */
+function isLarge({ parts }: { readonly parts: number }): boolean {
+  return parts > PARTS_PER_SUBMIT_MAX;
+}
+
 function keepPart(state: CellState, command: SubmitPart): 'whole' | { readonly reply: Reply } {
   const { requestKey: key, part, parts, bytes } = command;
   const unfinished = state.unfinished.get(key)!;
   const growth = bytes.length - (unfinished.received[part]?.length ?? 0);
-  if (unfinished.bytes + growth > SUBMIT_BYTES_MAX) {
+  const [what, bytesMax] = isLarge(command)
+    ? ['merge chunk', MERGE_CHUNK_BYTES_MAX]
+    : ['submit', SUBMIT_BYTES_MAX];
+  if (unfinished.bytes + growth > bytesMax) {
     dropUnfinished(state, key);
-    return { reply: refuse('REQUEST_TOO_LARGE', `a submit has at most ${SUBMIT_BYTES_MAX} bytes`) };
+    return { reply: refuse('REQUEST_TOO_LARGE', `a ${what} has at most ${bytesMax} bytes`) };
   }
-  if (state.unfinishedBytes + growth > UNFINISHED_BYTES_MAX) {
+  const largeBytes = [...state.unfinished.values()].find(isLarge)?.bytes ?? 0;
+  if (!isLarge(command) && state.unfinishedBytes - largeBytes + growth > UNFINISHED_BYTES_MAX) {
     dropUnfinished(state, key);
     return {
       reply: refuse(

@@ -169,6 +169,24 @@ export const statusSchema = z
       })
       .exactOptional()
       .meta({ description: 'Machines out of reach that may go on with runs that are here, too' }),
+    merges: z
+      .array(
+        z.strictObject({
+          nodeId: z.string(),
+          name: z.string().meta({ description: 'The node that reports the merge' }),
+          from: z.string().meta({ description: 'The cell that sends its runs' }),
+          into: z.string().meta({ description: 'The cell that imports them' }),
+          forMs: count,
+          runsLeft: count,
+          bytesLeft: count.meta({ description: 'Remaining bytes of the runs in transit' }),
+          blocked: z.strictObject({ code: z.string(), text: z.string() }).exactOptional().meta({
+            description:
+              'Why it makes no progress: unreachable, waiting, upgrade-needed, too-large or refused',
+          }),
+        }),
+      )
+      .exactOptional()
+      .meta({ description: 'Merges with other cells that are in progress or blocked' }),
     commitIndex: count,
     appliedIndex: count,
     nodes: count,
@@ -268,7 +286,7 @@ export function presentLoss({ successors, summary, ...loss }: NodeLoss): NodeLos
 
 /** @param httpUrl where this node's HTTP listens, '' if only on its socket. */
 export function presentStatus(
-  { troubles, asOf, apart, ...cluster }: ClusterStatus,
+  { troubles, asOf, apart, merges, ...cluster }: ClusterStatus,
   httpUrl: string,
 ): StatusJson {
   return {
@@ -276,6 +294,7 @@ export function presentStatus(
     ...(asOf !== undefined && { asOf: new Date(asOf).toISOString() }),
     ...(troubles && { troubles: [...troubles] }),
     ...(apart && { apart: { ...apart, nodes: [...apart.nodes] } }),
+    ...(merges && { merges: [...merges] }),
     voters: [...cluster.voters],
     standbys: [...cluster.standbys],
     queuePaused: presentPause(cluster.queuePaused),

@@ -7,13 +7,18 @@ interface Payload {
   readonly parts: number;
   readonly slices: Uint8Array[];
   bytes: number;
+  /** No slice has arrived since the last call of `dropIdle`. */
+  isIdle: boolean;
 }
 
 export class Assembler {
   readonly #bytesMax: number;
+  readonly #totalBytesMax: number;
   readonly #payloads = new Map<string, Payload>();
 
-  constructor(bytesMax: number) {
+  /** @param bytesMax of one payload. @param totalBytesMax of all incomplete payloads; the one that exceeds it is dropped. */
+  constructor(bytesMax: number, totalBytesMax = Infinity) {
+    this.#totalBytesMax = totalBytesMax;
     this.#bytesMax = bytesMax;
   }
 
@@ -22,7 +27,7 @@ export class Assembler {
     if (parts === 1 && part === 0) return slice.length <= this.#bytesMax ? slice : undefined;
     if (part === 0) {
       this.#payloads.delete(key);
-      this.#payloads.set(key, { parts, slices: [], bytes: 0 });
+      this.#payloads.set(key, { parts, slices: [], bytes: 0, isIdle: false });
       this.#trim();
     }
     const payload = this.#payloads.get(key);
@@ -31,15 +36,32 @@ export class Assembler {
     if (
       payload.parts !== parts ||
       payload.slices.length !== part ||
-      payload.bytes > this.#bytesMax
+      payload.bytes > this.#bytesMax ||
+      this.#totalBytes() > this.#totalBytesMax
     ) {
       this.#payloads.delete(key);
       return undefined;
     }
     payload.slices.push(slice);
+    payload.isIdle = false;
     if (payload.slices.length < parts) return undefined;
     this.#payloads.delete(key);
     return concatenate(payload.slices, payload.bytes);
+  }
+
+  /** Drops the payloads that have not grown since the last call. @returns how many are left. */
+  dropIdle(): number {
+    for (const [key, payload] of this.#payloads) {
+      if (payload.isIdle) this.#payloads.delete(key);
+      payload.isIdle = true;
+    }
+    return this.#payloads.size;
+  }
+
+  #totalBytes(): number {
+    let total = 0;
+    for (const { bytes } of this.#payloads.values()) total += bytes;
+    return total;
   }
 
   #trim(): void {

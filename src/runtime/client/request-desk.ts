@@ -4,20 +4,16 @@ import type { Command, Json, Reply } from '../../core/cell/types.ts';
 import { jsonPieces } from '../../core/lib/json-pieces.ts';
 import type { Slice } from '../../core/lib/slice.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
-import {
-  SPEC_BYTES_MAX,
-  SUBMIT_PART_BYTES,
-  SUBMIT_WHOLE_BYTES_MAX,
-} from '../../protocol/limits.ts';
+import { SUBMIT_PART_BYTES, SUBMIT_WHOLE_BYTES_MAX } from '../../protocol/limits.ts';
 import type { ClientRequest, LeaderHint, WorkMessage } from '../../protocol/messages.ts';
 import { decodeSpec } from '../../protocol/spec-codec.ts';
 import type { NodeContext } from '../context.ts';
 import type { Leader } from '../leader/leader.ts';
 import { SLICE_BYTES } from '../paced-sender.ts';
 import { inTurns } from '../turns.ts';
-import { Assembler } from './assembler.ts';
 import { asksFor, keyUsed, replyAt } from './key-used.ts';
 import { PartQueue } from './part-queue.ts';
+import { RequestIntake } from './request-intake.ts';
 import { specBytesAt } from './spec-bytes.ts';
 
 const encoder = new TextEncoder();
@@ -43,7 +39,7 @@ export interface ReadAnswer {
 export class RequestDesk {
   readonly #context: NodeContext;
   readonly #hooks: DeskHooks;
-  readonly #assembler = new Assembler(SPEC_BYTES_MAX);
+  readonly #intake: RequestIntake;
   /** Submissions do not wait for a merge. */
   readonly #submits = new PartQueue();
   readonly #merges = new PartQueue();
@@ -53,27 +49,25 @@ export class RequestDesk {
   constructor(context: NodeContext, hooks: DeskHooks) {
     this.#context = context;
     this.#hooks = hooks;
+    this.#intake = new RequestIntake(context);
   }
 
   /** Takes a part of a write that another node forwards; the last part has it recorded. */
   forwarded(from: NodeId, message: Extract<WorkMessage, { type: 'forward' }>): void {
-    const bytes = this.#assembler.add(
-      `${from} ${message.id}`,
-      message.part,
-      message.parts,
-      message.bytes,
-    );
-    if (bytes === undefined) return;
+    const taken = this.#intake.add(from, message, this.#hooks.leader()?.level);
+    if (taken === undefined) return;
     const { ports, level } = this.#context;
     const isNewer = ports.transport.levelOf(from) > level;
-    this.perform(message.request, bytes, isNewer, (reply) => {
+    const answer = (reply: Reply | null | undefined): void => {
       this.#context.sendWork(from, {
         type: 'forwardReply',
         id: message.id,
         reply: replyAt(ports.transport.levelOf(from), reply ?? null),
         hint: this.#hooks.hint(),
       });
-    });
+    };
+    if (taken instanceof Uint8Array) this.perform(message.request, taken, isNewer, answer);
+    else answer(taken);
   }
 
   /**

@@ -164,8 +164,10 @@ export class Discovery {
     const { init, self, bootId, ports } = this.#context;
     const { cell, stopping, load, receiveBytesPerSecond, slotsUsed, room, troubles } =
       this.#hooks.self();
+    const merges = troublesMax === 0 ? [] : this.#context.merges.list();
     return {
       ...(room && { room }),
+      ...(merges.length > 0 && { merges }),
       clusterName: init.clusterName,
       node: self,
       bootId,

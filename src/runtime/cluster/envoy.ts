@@ -4,7 +4,7 @@ import type { Reply } from '../../core/cell/types.ts';
 import type { CellSighting, ClientRequest, WorkMessage } from '../../protocol/messages.ts';
 import { forward } from '../client/forward.ts';
 import type { NodeContext } from '../context.ts';
-import { slowLinkMs, type Transfer } from '../paced-sender.ts';
+import { SLICE_BYTES, slowLinkMs, type Transfer } from '../paced-sender.ts';
 
 /** Before a request is sent again, maybe to another leader; and for all that is on its way, as a slow line takes it. */
 const ATTEMPT_MS = 1000;
@@ -106,6 +106,14 @@ export class Envoy {
       errand.until = isSent ? now + ATTEMPT_MS + 2 * this.#underWayMs(cell) : 0;
     }
     this.#context.after(errand.node === '' ? RETRY_MS : ATTEMPT_MS, () => this.#try(id));
+  }
+
+  /** The bytes of all pending requests that have not been sent yet. */
+  bytesLeft(): number {
+    let left = 0;
+    for (const { bytes, transfer } of this.#errands.values())
+      left += Math.max(0, bytes.length - (transfer?.partsSent ?? 0) * SLICE_BYTES);
+    return left;
   }
 
   /** How long a slow line takes for all that this cell is being told. */

@@ -15,43 +15,41 @@ import {
 import { homeOf, homesOf } from '../../core/cell/kin.ts';
 import { isExclusive } from '../../core/cell/policy.ts';
 import { sectionOf } from '../../core/cell/snapshot.ts';
-import { isRunFinal, type CellState } from '../../core/cell/state.ts';
+import { isRunFinal, type CellState, type RunRecord } from '../../core/cell/state.ts';
 import type { Command, Reply } from '../../core/cell/types.ts';
 import type { CellId, LogIndex, NodeId, RunNumber } from '../../core/lib/ids.ts';
 import { nodeOfMember } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
-import { encodePlain } from '../../protocol/plain-codec.ts';
+import { encodePlain, encodePlainInSlices } from '../../protocol/plain-codec.ts';
 import type { CellSighting } from '../../protocol/messages.ts';
+import { chunkRefusal } from '../client/request-intake.ts';
 import type { NodeContext } from '../context.ts';
 import { run, wait, type Flow } from '../flow.ts';
 import type { Leader } from '../leader/leader.ts';
 import type { Replica } from '../member/replica.ts';
+import { inTurns } from '../turns.ts';
 import type { Envoy } from './envoy.ts';
+import { AGAIN_MS, MergeAttempts } from './merge-attempts.ts';
 
 /** Level of the first versions that can take in another cell. */
 export const MOVING_LEVEL = 3;
 /** Runs that are on their way at once, and bytes of them: one run may have more. */
 const UNDER_WAY_MAX = 16;
 const UNDER_WAY_BYTES = 2 ** 20;
-/** After the senior cell vanished. */
-const AGAIN_MS = 5000;
-/** After it refused a run, which would be refused again. */
-const REFUSED_MS = 600_000;
 
 export interface MoverHooks {
   leader(): Leader | undefined;
   replica(): Replica | undefined;
   leaderOf(cell: CellId): CellSighting | undefined;
   votersOf(cell: CellId): NodeId[];
-  readonly envoy: Pick<Envoy, 'ask'>;
+  readonly envoy: Pick<Envoy, 'ask' | 'bytesLeft'>;
 }
 
 export class Mover {
   readonly #context: NodeContext;
   readonly #hooks: MoverHooks;
   #leader: Leader | undefined;
-  #notBefore = -Infinity;
-  #wasRefused = false;
+  readonly #attempts: MergeAttempts;
   /** What a senior cell has, also from a try that came to nothing: runs, and what they were when they were sent. */
   #sent:
     | { readonly from: CellId; readonly to: CellId; readonly runs: Map<RunNumber, LogIndex> }
@@ -62,6 +60,7 @@ export class Mover {
   constructor(context: NodeContext, hooks: MoverHooks) {
     this.#context = context;
     this.#hooks = hooks;
+    this.#attempts = new MergeAttempts(context);
   }
 
   /** Another cell is in sight that is senior to this one, and led. */
@@ -71,11 +70,15 @@ export class Mover {
     if (leader === undefined || replica === undefined || !replica.mayPlan()) return;
     const { transport } = this.#context.ports;
     const { state } = replica;
-    const isUnderWay = this.#leader === leader || this.#context.now() < this.#notBefore;
-    if (isUnderWay || state.closedFor !== '' || state.level < MOVING_LEVEL) return;
-    if (senior.leader === '' || transport.levelOf(senior.leader) < MOVING_LEVEL) return;
+    if (this.#leader === leader || state.closedFor !== '' || senior.leader === '') return;
+    const level = transport.isConnected(senior.leader)
+      ? transport.levelOf(senior.leader)
+      : undefined;
+    if (!this.#attempts.isDue(replica.cell, senior)) return;
+    if (level === undefined) return this.#attempts.unconnected();
+    if (Math.min(state.level, level) < MOVING_LEVEL)
+      return this.#attempts.tooOld(level < MOVING_LEVEL);
     this.#leader = leader;
-    this.#wasRefused = false;
     this.#context.note(
       'info',
       'cell-moving',
@@ -86,8 +89,7 @@ export class Mover {
       wanted: () => !this.#context.stopped && this.#hooks.leader() === leader,
       done: (moved) => {
         this.#leader = undefined;
-        if (!moved)
-          this.#notBefore = this.#context.now() + (this.#wasRefused ? REFUSED_MS : AGAIN_MS);
+        if (!moved) this.#attempts.pause();
       },
     });
   }
@@ -97,6 +99,8 @@ export class Mover {
     const leader = this.#hooks.leader();
     const { movingTo = '' } = this.#hooks.replica()?.state.kin ?? {};
     const isClosed = this.#hooks.replica()?.state.closedFor !== '';
+    if (leader !== undefined && this.#leader === leader && !isClosed)
+      this.#attempts.watch(this.#hooks.envoy.bytesLeft());
     if (leader === undefined || movingTo === '' || isClosed || this.#leader === leader) return;
     const senior = this.#hooks.leaderOf(movingTo);
     if (senior !== undefined) return this.sighted(senior);
@@ -147,10 +151,11 @@ export class Mover {
       this.#context.note(
         'warn',
         'cell-not-moved',
-        `cell ${to.slice(0, 8)} ${this.#wasRefused ? 'does not take all runs' : 'does not answer any more'}: this one goes on by itself`,
+        `the merge into cell ${to.slice(0, 8)} is interrupted: this cell continues by itself until the next attempt`,
       );
       return false;
     }
+    this.#context.merges.ended(from);
     yield* wait<Reply | undefined>((done) =>
       this.#hooks.envoy.ask(to, { type: 'closed', cell: replica.cell }, new Uint8Array(0), done),
     );
@@ -173,51 +178,78 @@ export class Mover {
       let underWay = 0;
       let bytesUnderWay = 0;
       let failed = false;
+      let isEncoding = false;
+      const send = (
+        { number, shortId }: RunRecord,
+        revision: LogIndex,
+        parcel: Uint8Array,
+      ): void => {
+        bytesUnderWay += parcel.length;
+        this.#ask(replica.cell, to, String(number), `run ${shortId}`, parcel, (isTaken) => {
+          underWay -= 1;
+          bytesUnderWay -= parcel.length;
+          if (isTaken) {
+            sent.set(number, revision);
+            return next();
+          }
+          if (!failed) done(false);
+          failed = true;
+        });
+      };
       const next = (): void => {
         if (failed) return;
-        while (underWay < UNDER_WAY_MAX && bytesUnderWay < UNDER_WAY_BYTES && waiting.length > 0) {
-          const record = waiting.shift()!;
-          const { number, revision } = record;
-          const homes = homesOf(state, record.number);
-          const parcel = encodePlain(runParcel(sender(replica), homes, sectionOf(record).plain()));
-          underWay += 1;
-          bytesUnderWay += parcel.length;
-          this.#ask(replica.cell, to, String(record.number), parcel, (isTaken) => {
-            underWay -= 1;
-            bytesUnderWay -= parcel.length;
-            if (isTaken) {
-              sent.set(number, revision);
-              return next();
-            }
-            if (!failed) done(false);
-            failed = true;
-          });
-        }
-        if (underWay === 0) done(true);
+        failed = !replica.leads;
+        if (failed) return done(false);
+        this.#attempts.counted(underWay + waiting.length);
+        if (underWay === 0 && waiting.length === 0) return done(true);
+        if (isEncoding || underWay >= UNDER_WAY_MAX || bytesUnderWay >= UNDER_WAY_BYTES) return;
+        const record = waiting.shift();
+        if (record === undefined) return;
+        const { number, revision } = record;
+        const plain = runParcel(sender(replica), homesOf(state, number), sectionOf(record).plain());
+        underWay += 1;
+        isEncoding = true;
+        // Encoding a large run in one turn would cost this node its leadership.
+        inTurns(
+          this.#context,
+          (slice) => encodePlainInSlices(plain, slice, 1),
+          (parcel) => {
+            isEncoding = false;
+            if (!failed) send(record, revision, parcel);
+            next();
+          },
+        );
       };
       next();
     });
   }
 
   *#send(cell: CellId, to: CellId, key: string, bytes: Uint8Array): Flow<boolean> {
-    return yield* wait<boolean>((done) => this.#ask(cell, to, key, bytes, done));
+    return yield* wait<boolean>((done) =>
+      this.#ask(cell, to, key, 'the state of the cluster', bytes, done),
+    );
   }
 
   #ask(
     cell: CellId,
     to: CellId,
     key: string,
+    what: string,
     bytes: Uint8Array,
     done: (isTaken: boolean) => void,
   ): void {
-    this.#hooks.envoy.ask(to, { type: 'adopt', cell, key }, bytes, (reply) => {
-      // One that moves itself takes nothing in; its senior will.
-      if (reply?.type === 'error' && reply.code !== 'CELL_CLOSED') {
-        this.#wasRefused = true;
-        this.#context.note('error', 'run-not-moved', `${key} of cell ${cell}: ${reply.message}`);
-      }
+    const answered = (reply: Reply | undefined): void => {
+      if (reply?.type !== 'ok') this.#attempts.failed(what, bytes.length, reply);
       done(reply?.type === 'ok');
-    });
+    };
+    // An old leader would drop a chunk that is too large for it without an answer.
+    const { leader = '' } = this.#hooks.leaderOf(to) ?? {};
+    const { ports, level } = this.#context;
+    const isKnown = leader !== '' && ports.transport.isConnected(leader);
+    const refusal = chunkRefusal(bytes.length, isKnown ? ports.transport.levelOf(leader) : level);
+    if (refusal === undefined)
+      this.#hooks.envoy.ask(to, { type: 'adopt', cell, key }, bytes, answered);
+    else this.#context.defer(() => answered(refusal));
   }
 
   *#command(leader: Leader, command: Command): Flow<Reply | undefined> {

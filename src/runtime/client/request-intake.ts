@@ -1,0 +1,101 @@
+/**
+ * Reassembles the requests that other nodes forward to this one. A large request that cannot succeed is refused at its first
+ * slice, so that the sender does not transmit the rest in vain.
+ */
+import { LARGE_MERGE_LEVEL, MERGE_CHUNK_BYTES_MAX } from '../../core/cell/limits.ts';
+import type { Reply } from '../../core/cell/types.ts';
+import type { NodeId } from '../../core/lib/ids.ts';
+import { sizeText } from '../../core/lib/size-text.ts';
+import { RUN_BYTES_MAX, SPEC_BYTES_MAX } from '../../protocol/limits.ts';
+import type { WorkMessage } from '../../protocol/messages.ts';
+import type { NodeContext } from '../context.ts';
+import type { Routine } from '../routine.ts';
+import { Assembler } from './assembler.ts';
+
+type Forward = Extract<WorkMessage, { type: 'forward' }>;
+
+/** The incomplete submissions of all senders together. */
+const SUBMITS_BYTES_MAX = 4 * SPEC_BYTES_MAX;
+/** An incomplete request is dropped when no slice has arrived for one to two times this long. */
+const IDLE_MS = 60_000;
+/** Nodes below level 5 queue all slices of a request at once, and their transport refuses more than 16 of them. */
+const UNPACED_SLICE_BYTES = 2 ** 20;
+const UNPACED_SLICES_MAX = 16;
+
+export class RequestIntake {
+  readonly #context: NodeContext;
+  readonly #submits = new Assembler(SPEC_BYTES_MAX, SUBMITS_BYTES_MAX);
+  readonly #merges = new Assembler(MERGE_CHUNK_BYTES_MAX, MERGE_CHUNK_BYTES_MAX + SPEC_BYTES_MAX);
+  readonly #expiry: Routine;
+
+  constructor(context: NodeContext) {
+    this.#context = context;
+    this.#expiry = context.routine(
+      () => IDLE_MS,
+      () => this.#submits.dropIdle() + this.#merges.dropIdle() > 0,
+    );
+  }
+
+  /**
+   * @param level of the cell if this node leads it, else undefined.
+   * @returns the whole payload; or a reply, where null asks the sender to try again; or undefined while slices are missing.
+   */
+  add(
+    from: NodeId,
+    message: Forward,
+    level: number | undefined,
+  ): Uint8Array | Reply | null | undefined {
+    const { id, request, part, parts, bytes } = message;
+    if (part === 0 && parts > 1) {
+      const refusal = level === undefined ? null : this.#refusal(from, message, level);
+      if (refusal !== undefined) return refusal;
+      this.#expiry.wake();
+    }
+    const assembler = request.type === 'adopt' ? this.#merges : this.#submits;
+    const whole = assembler.add(`${from} ${id}`, part, parts, bytes);
+    if (whole === undefined) return part === parts - 1 ? null : undefined;
+    return (
+      (request.type === 'adopt' && level !== undefined
+        ? chunkRefusal(whole.length, level)
+        : undefined) ?? whole
+    );
+  }
+
+  #refusal(
+    from: NodeId,
+    { cell, request, parts, bytes }: Forward,
+    level: number,
+  ): Reply | undefined {
+    const isUnpaced = bytes.length === UNPACED_SLICE_BYTES;
+    if (!isUnpaced || parts <= UNPACED_SLICES_MAX)
+      return request.type === 'adopt' ? chunkRefusal((parts - 1) * bytes.length, level) : undefined;
+    const cause = `node ${from.slice(-8)} runs a version of Skein that cannot send a run of more than 16 MiB; upgrade that node`;
+    if (request.type !== 'adopt')
+      return {
+        type: 'error',
+        code: 'VERSION_MISMATCH',
+        message: `${cause}, or submit the run at the leader`,
+      };
+    this.#context.merges.of(request.cell, cell).blocked('upgrade-needed', cause);
+    return { type: 'error', code: 'VERSION_MISMATCH', message: cause };
+  }
+}
+
+/** Why a cell of this level cannot import a merge chunk of this size; undefined if it can. */
+export function chunkRefusal(
+  bytes: number,
+  level: number,
+): Extract<Reply, { type: 'error' }> | undefined {
+  if (bytes > MERGE_CHUNK_BYTES_MAX)
+    return {
+      type: 'error',
+      code: 'REQUEST_TOO_LARGE',
+      message: `it takes more than the limit of ${sizeText(MERGE_CHUNK_BYTES_MAX)}; cancel it if it is live, and remove it with \`skein runs rm\``,
+    };
+  if (bytes <= RUN_BYTES_MAX || level >= LARGE_MERGE_LEVEL) return undefined;
+  return {
+    type: 'error',
+    code: 'VERSION_MISMATCH',
+    message: `it takes more than ${sizeText(RUN_BYTES_MAX)}, which older versions of Skein cannot import; upgrade all nodes of the merge target`,
+  };
+}

@@ -1,0 +1,121 @@
+/** Tracks the attempts of this node to merge its cell into another: how far they are, why they fail, and when the next is due. */
+import type { Reply } from '../../core/cell/types.ts';
+import type { CellId } from '../../core/lib/ids.ts';
+import type { CellSighting } from '../../protocol/messages.ts';
+import type { NodeContext } from '../context.ts';
+import { SLICE_BYTES } from '../paced-sender.ts';
+import type { Merge, MergeObstacle } from './merge-reports.ts';
+
+/** The pause after a failed attempt. It doubles with each refusal, and each failure that wasted a large transfer. */
+export const AGAIN_MS = 5000;
+const AGAIN_MS_MAX = 600_000;
+/** An upgrade of the other side is noticed within this time. */
+const UPGRADE_AGAIN_MS_MAX = 60_000;
+const LARGE_TRANSFER_BYTES = 16 * SLICE_BYTES;
+/** An attempt that has not advanced for this long is reported as waiting. */
+const QUIET_MS = 10_000;
+const UNREACHABLE = 'the leader of the merge target does not answer; check the connection to it';
+
+export class MergeAttempts {
+  readonly #context: NodeContext;
+  #between: { readonly from: CellId; readonly into: CellId; readonly term: number } | undefined;
+  #notBefore = -Infinity;
+  #pauseMs = AGAIN_MS;
+  #advancedAt = 0;
+
+  constructor(context: NodeContext) {
+    this.#context = context;
+  }
+
+  /** Whether an attempt may begin. Another target, or a new leader there, ends a long pause: it may answer differently. */
+  isDue(from: CellId, { id: into, term }: CellSighting): boolean {
+    const now = this.#context.now();
+    const known = this.#between;
+    if (known?.from !== from || known.into !== into || known.term < term) {
+      this.#between = { from, into, term };
+      this.#notBefore = Math.min(this.#notBefore, now + AGAIN_MS);
+      this.#pauseMs = AGAIN_MS;
+    }
+    this.#advancedAt = now;
+    this.#context.merges.of(from, into);
+    return now >= this.#notBefore;
+  }
+
+  /** The merge target is known from gossip only. That is normal for a moment, while the connection opens. */
+  unconnected(): void {
+    const merge = this.#merge;
+    if (merge.report().forMs >= AGAIN_MS) merge.blocked('unreachable', UNREACHABLE);
+  }
+
+  /** One side cannot merge at all. A cell that has just started needs a moment to raise its level. */
+  tooOld(isTarget: boolean): void {
+    const merge = this.#merge;
+    if (merge.report().forMs < AGAIN_MS) return;
+    merge.blocked(
+      'upgrade-needed',
+      `nodes of the merge ${isTarget ? 'target' : 'source'} run a version of Skein that cannot merge; upgrade them`,
+    );
+  }
+
+  /** Called regularly during an attempt. @param bytesLeft what remains to be sent of the chunks in transit. */
+  watch(bytesLeft: number): void {
+    const merge = this.#merge;
+    if (bytesLeft !== merge.bytesLeft) this.#advancedAt = this.#context.now();
+    if (bytesLeft < merge.bytesLeft) merge.advanced();
+    merge.bytesLeft = bytesLeft;
+    if (this.#context.now() - this.#advancedAt >= QUIET_MS)
+      merge.blocked(
+        'waiting',
+        'the merge target has not confirmed what was sent; check `skein status` there',
+      );
+  }
+
+  /** @param runsLeft the runs that the merge target does not have yet. */
+  counted(runsLeft: number): void {
+    const merge = this.#merge;
+    if (runsLeft < merge.runsLeft) merge.advanced();
+    merge.runsLeft = runsLeft;
+    this.#advancedAt = this.#context.now();
+  }
+
+  /**
+   * Records why a chunk was not imported, and schedules the next attempt.
+   * @param what names the chunk for people.
+   * @param reply undefined when the merge target did not answer.
+   */
+  failed(what: string, bytes: number, reply: Reply | undefined): void {
+    const error = reply?.type === 'error' ? reply : undefined;
+    const obstacle = obstacleOf(error?.code);
+    const merge = this.#merge;
+    merge.bytesLeft = 0;
+    merge.blocked(
+      obstacle,
+      error === undefined ? UNREACHABLE : `${what} is refused (${error.code}): ${error.message}`,
+    );
+    const now = this.#context.now();
+    // The chunks of one attempt often fail together.
+    if (now < this.#notBefore) return;
+    // A cell that is being merged itself imports nothing, but its own merge target will.
+    const isPassing = error === undefined || error.code === 'CELL_CLOSED';
+    if (isPassing && bytes < LARGE_TRANSFER_BYTES) return this.pause();
+    const pauseMsMax = obstacle === 'upgrade-needed' ? UPGRADE_AGAIN_MS_MAX : AGAIN_MS_MAX;
+    this.#notBefore = now + this.#pauseMs;
+    this.#pauseMs = Math.min(pauseMsMax, 2 * this.#pauseMs);
+  }
+
+  /** Delays the next attempt by at least the shortest pause. */
+  pause(): void {
+    this.#notBefore = Math.max(this.#notBefore, this.#context.now() + AGAIN_MS);
+  }
+
+  get #merge(): Merge {
+    const { from, into } = this.#between!;
+    return this.#context.merges.of(from, into);
+  }
+}
+
+function obstacleOf(code: string | undefined): MergeObstacle {
+  if (code === undefined) return 'unreachable';
+  if (code === 'VERSION_MISMATCH') return 'upgrade-needed';
+  return code === 'REQUEST_TOO_LARGE' ? 'too-large' : 'refused';
+}

@@ -1,0 +1,111 @@
+/**
+ * The merges that this node takes part in as a leader, and what blocks them. Beacons carry the reports, so `status` shows them
+ * on every node of both cells. The log gets one line for each distinct obstacle.
+ */
+import type { CellId } from '../../core/lib/ids.ts';
+import { MERGES_TOLD_MAX } from '../../protocol/limits.ts';
+import type { MergeReport } from '../../protocol/messages.ts';
+import type { NodeContext } from '../context.ts';
+import { TROUBLE_TEXT_LENGTH_MAX } from '../limits.ts';
+
+/** A merge is no longer reported when nothing has concerned it for this long: the other cell is out of sight again. */
+const REPORTED_MS = 15_000;
+/** Obstacles of one merge that are remembered as logged. Further ones appear in `status` only. */
+const LOGGED_MAX = 16;
+
+/**
+ * `unreachable`: the merge target does not answer. `waiting`: it has a chunk and has not committed it yet.
+ * `upgrade-needed`: one side runs a version that is too old. `too-large`: a run is over the limit. `refused`: any other error.
+ */
+export type MergeObstacle = 'unreachable' | 'waiting' | 'upgrade-needed' | 'too-large' | 'refused';
+
+type Context = Pick<NodeContext, 'now' | 'note'>;
+
+export class Merge {
+  readonly from: CellId;
+  readonly into: CellId;
+  touchedAt = 0;
+  /** Runs that the merge target does not have yet, and bytes that are left of those in transit. */
+  runsLeft = 0;
+  bytesLeft = 0;
+  readonly #context: Context;
+  readonly #since: number;
+  readonly #logged = new Set<string>();
+  #obstacle: MergeObstacle | '' = '';
+  #detail = '';
+
+  constructor(context: Context, from: CellId, into: CellId) {
+    this.#context = context;
+    this.from = from;
+    this.into = into;
+    this.#since = context.now();
+  }
+
+  advanced(): void {
+    this.#obstacle = '';
+    this.#detail = '';
+  }
+
+  /** @param detail says what is wrong and what to do, without a full stop. */
+  blocked(obstacle: MergeObstacle, detail: string): void {
+    this.#obstacle = obstacle;
+    this.#detail = detail.slice(0, TROUBLE_TEXT_LENGTH_MAX).toWellFormed();
+    if (this.#logged.has(detail) || this.#logged.size >= LOGGED_MAX) return;
+    this.#logged.add(detail);
+    const { from, into } = this;
+    this.#context.note(
+      obstacle === 'waiting' || obstacle === 'unreachable' ? 'warn' : 'error',
+      'merge-blocked',
+      `the merge of cell ${from.slice(0, 8)} into ${into.slice(0, 8)} makes no progress: ${detail}`,
+      { from, into, obstacle },
+    );
+  }
+
+  report(): MergeReport {
+    const { from, into, runsLeft, bytesLeft } = this;
+    const forMs = Math.round(this.#context.now() - this.#since);
+    return {
+      from,
+      into,
+      forMs,
+      runsLeft,
+      bytesLeft,
+      obstacle: this.#obstacle,
+      detail: this.#detail,
+    };
+  }
+}
+
+export class MergeReports {
+  readonly #context: Context;
+  #merges: Merge[] = [];
+
+  constructor(context: Context) {
+    this.#context = context;
+  }
+
+  /** Finds or begins the report of this merge, and keeps it alive. */
+  of(from: CellId, into: CellId): Merge {
+    let merge = this.#current().find((one) => one.from === from && one.into === into);
+    if (merge === undefined) {
+      merge = new Merge(this.#context, from, into);
+      this.#merges = [merge, ...this.#merges].slice(0, MERGES_TOLD_MAX);
+    }
+    merge.touchedAt = this.#context.now();
+    return merge;
+  }
+
+  /** This cell has merged into another one. */
+  ended(from: CellId): void {
+    this.#merges = this.#merges.filter((merge) => merge.from !== from);
+  }
+
+  list(): MergeReport[] {
+    return this.#current().map((merge) => merge.report());
+  }
+
+  #current(): Merge[] {
+    const oldest = this.#context.now() - REPORTED_MS;
+    return (this.#merges = this.#merges.filter(({ touchedAt }) => touchedAt > oldest));
+  }
+}
