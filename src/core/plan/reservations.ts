@@ -11,7 +11,11 @@ export interface Reservation {
 const NOTHING: Reservation = { milliCpu: 0, memory: 0 };
 
 export class Reservations {
-  private readonly bySession = new Map<SessionId, { milliCpu: number; memory: number }>();
+  /** Reservations are counted, because a module may ask for no cpu and no memory. */
+  private readonly bySession = new Map<
+    SessionId,
+    { count: number; milliCpu: number; memory: number }
+  >();
 
   of(session: SessionId): Reservation {
     return this.bySession.get(session) ?? NOTHING;
@@ -19,8 +23,9 @@ export class Reservations {
 
   add(session: SessionId, { milliCpu, memory }: Pick<Requirement, 'milliCpu' | 'memory'>): void {
     const reservation = this.bySession.get(session);
-    if (reservation === undefined) this.bySession.set(session, { milliCpu, memory });
+    if (reservation === undefined) this.bySession.set(session, { count: 1, milliCpu, memory });
     else {
+      reservation.count++;
       reservation.milliCpu += milliCpu;
       reservation.memory += memory;
     }
@@ -34,7 +39,7 @@ export class Reservations {
     );
     reservation.milliCpu -= milliCpu;
     reservation.memory -= memory;
-    if (reservation.milliCpu === 0 && reservation.memory === 0) this.bySession.delete(session);
+    if (--reservation.count === 0) this.bySession.delete(session);
   }
 
   clear(): void {

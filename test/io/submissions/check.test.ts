@@ -179,3 +179,20 @@ modules:
   assert.equal(shipped.steps[0]?.items, 1);
   assert.ok(shipped.steps.every(({ skipped }) => skipped === undefined));
 });
+
+test('skipped modules are planned wherever they stand, on any number of nodes', async () => {
+  const off = 'if: false, run: ls';
+  for (const [modules, skipped] of [
+    [`a: { run: ls }, b: { ${off} }`, 'b'],
+    [`a: { ${off} }, b: { ${off} }, c: { ${off} }`, 'abc'],
+    [`a: { run: ls }, b: { ${off}, foreach: [1, 2] }, c: { ${off}, foreach: [] }`, 'bc'],
+    [`a: { run: ls, foreach: [] }, b: { ${off}, strategy: { matrix: { x: [1, 2] } } }`, 'b'],
+    [`a: { ${off} }, b: { needs: a, run: ls }, c: { needs: a, if: always(), run: ls }`, 'ab'],
+    [`a: { run: ls }, b: { needs: a, run: ls }, c: { needs: a, if: failure(), run: ls }`, 'c'],
+  ])
+    for (const count of [0, 1, 2]) {
+      const { valid, steps } = await check(`modules: { ${modules} }`, {}, nodes.slice(0, count));
+      const names = steps.filter((step) => step.skipped === true).map(({ name }) => name);
+      assert.deepEqual([valid, names.join('')], [true, skipped], modules);
+    }
+});
