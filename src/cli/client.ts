@@ -54,6 +54,8 @@ const WRITE_MS = 35_000;
 /** A large submission gets more time: it may cross a slow link to the leader, and another to the followers. */
 const WRITE_BYTES_PER_MS = 50;
 const PATIENCE_MS = 10_000;
+/** How long a request is repeated when the node refuses it because it is busy with other submissions. */
+const BUSY_PATIENCE_MS = 300_000;
 const RECONNECT_MS = 30_000;
 /** Streams send a comment every 15 s; a longer silence means that the node is gone. */
 const SILENCE_MS = 40_000;
@@ -295,13 +297,16 @@ export class Client {
 
   async #patiently<T>(method: string, path: string, call: Call): Promise<T> {
     const end = Date.now() + (this.#init.patienceMs ?? PATIENCE_MS);
+    const busyEnd = Date.now() + BUSY_PATIENCE_MS;
     for (;;) {
       try {
         const response = await this.#anyEndpoint(method, path, call);
         if ((response.statusCode ?? 0) >= 300) throw await failure(response);
         return (await readJson(response)) as T;
       } catch (error) {
-        if (!isTransient(error) || isUnreached(error) || Date.now() > end) throw error;
+        const isBusy =
+          isSkeinError(error) && error.data['retryable'] === true && Date.now() <= busyEnd;
+        if (!isBusy && (!isTransient(error) || isUnreached(error) || Date.now() > end)) throw error;
         this.#last = '';
         await pause(RETRY_MS, undefined, call.signal === undefined ? {} : { signal: call.signal });
       }
@@ -497,13 +502,14 @@ async function readJson(response: IncomingMessage): Promise<unknown> {
 /** A problem document → the error it stands for. */
 async function failure(response: IncomingMessage): Promise<SkeinError> {
   const problem = (await readJson(response)) as Readonly<Record<string, unknown>> | null;
-  const { code, detail, hint, problems } = problem ?? {};
+  const { code, detail, hint, problems, retryable } = problem ?? {};
   const status = response.statusCode ?? 0;
   if (typeof code === 'string' && Object.hasOwn(errorCodes, code)) {
     const data = {
       status,
       ...(typeof hint === 'string' ? { hint } : {}),
       ...(Array.isArray(problems) ? { problems } : {}),
+      ...(retryable === true ? { retryable } : {}),
     };
     return new SkeinError(code as ErrorCode, String(detail), data);
   }

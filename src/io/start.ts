@@ -135,7 +135,6 @@ async function assemble(
           joinCommands: () => joinLines(transport, key, options).map(({ text }) => text),
           version: VERSION,
           token: access.token,
-          tokenPlace: access.tokenPlace,
           isTrusted: access.isTrusted,
           userOf: access.userOf,
           ...listen,

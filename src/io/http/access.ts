@@ -5,8 +5,6 @@ import { PeerUsers, trustedUsers } from '../peer-user.ts';
 
 export interface HttpAccess {
   readonly token: string;
-  /** Where the token is, for whoever lacks it. */
-  readonly tokenPlace: string;
   readonly isTrusted: (socket: Socket) => Promise<boolean>;
   /** The system user of a connection within this machine, where the system tells. */
   readonly userOf: (socket: Socket) => Promise<number | undefined>;
@@ -25,7 +23,6 @@ export async function httpAccess(token: HttpToken, host: string): Promise<HttpAc
     return {
       userOf,
       token: text,
-      tokenPlace: 'SKEIN_HTTP_TOKEN of the node',
       isTrusted: async () => false,
       shown: 'whoever has the token in SKEIN_HTTP_TOKEN',
     };
@@ -38,7 +35,6 @@ export async function httpAccess(token: HttpToken, host: string): Promise<HttpAc
   const isNeeded = trusted.size === 0 || !isLoopbackHost(host);
   return {
     token: text,
-    tokenPlace: path,
     isTrusted,
     userOf,
     shown:

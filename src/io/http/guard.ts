@@ -12,8 +12,8 @@ import { SkeinError } from '../../errors.ts';
 export interface GuardInit {
   /** '' = none asked for. */
   readonly token: string;
-  /** Where the token is, for whoever lacks it. */
-  readonly tokenPlace: string;
+  /** Called for each request over TCP that passes authentication. */
+  readonly onAuthenticated: (request: FastifyRequest) => void;
   /** The connection was made by a program that needs no token. Asked only if there is none in the request. */
   readonly isTrusted: (request: FastifyRequest) => Promise<boolean>;
   /** Further host names by which this node may be called; addresses and localhost always may. */
@@ -48,19 +48,22 @@ export async function guard(request: FastifyRequest, init: GuardInit): Promise<v
     );
   if (
     request.routeOptions.config.isOpen === true ||
-    init.openPaths.has(request.url.split('?')[0] ?? '')
+    (['GET', 'HEAD'].includes(request.method) &&
+      init.openPaths.has(request.url.split('?')[0] ?? ''))
   )
     return;
-  if (await isAdmitted(request, init)) return;
+  if (await isAdmitted(request, init)) return init.onAuthenticated(request);
+  // Anybody can read this response, so it must not contain a local path.
   throw new SkeinError('UNAUTHORISED', 'A bearer token is needed: Authorization: Bearer …', {
     status: 401,
-    hint: `The token is in ${init.tokenPlace}, which the owner of the node can read. The command line takes it from SKEIN_HTTP_TOKEN, and needs none for a node of the same user on the same machine.`,
+    hint: 'Ask the owner of the node for the token: it is in the file http.token beside the cluster key, unless the node was started with SKEIN_HTTP_TOKEN. The command line takes it from SKEIN_HTTP_TOKEN, and needs none for a node of the same user on the same machine.',
   });
 }
 
 /** Each way in stands for itself. */
 export async function isAdmitted(request: FastifyRequest, init: GuardInit): Promise<boolean> {
   return (
+    init.isLocalSocket(request) ||
     init.token === '' ||
     hasToken(request.headers.authorization, init.token) ||
     (request.headers.cookie !== undefined && (await init.hasSession(request))) ||

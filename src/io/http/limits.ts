@@ -2,8 +2,12 @@
 
 /** A request body that is neither a file nor a run. @limit http The names of 4096 blobs fit. */
 export const HTTP_BODY_BYTES_MAX = 1024 * 1024;
-/** Open connections to one node. @limit http */
+/** Open connections to one node. When they are all in use, an unauthenticated one is closed to admit a new one. @limit http */
 export const HTTP_CONNECTIONS_MAX = 1024;
+/** Time for a new TCP connection to send the headers of its first request. @limit http */
+export const FIRST_REQUEST_MS_MAX = 10_000;
+/** The body of a login request, which unauthenticated clients may send. */
+export const LOGIN_BODY_BYTES_MAX = 8 * 1024;
 /** Event streams open at one node. @limit http */
 export const SSE_STREAMS_MAX = 256;
 /** Unsent bytes of one event stream: the whole of a run of 100,000 modules, which comes at once, fits. */

@@ -4,6 +4,7 @@ import type { Server as NetServer, Socket } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
 import type { PortOption } from '../../options.ts';
 import { SkeinError } from '../../errors.ts';
+import { Connections } from './connections.ts';
 import {
   CLOSE_GRACE_MS,
   HTTP_CONNECTIONS_MAX,
@@ -12,7 +13,12 @@ import {
 } from './limits.ts';
 import { buildServer, type HttpInit } from './server.ts';
 
-export interface ListenInit extends Omit<HttpInit, 'localSockets' | 'httpUrl' | 'pageUrls'> {
+export interface ListenInit extends Omit<
+  HttpInit,
+  'localSockets' | 'httpUrl' | 'pageUrls' | 'onAuthenticated'
+> {
+  /** The most TCP connections that may be open at a time. @default HTTP_CONNECTIONS_MAX */
+  readonly connectionsMax?: number;
   readonly host: string;
   readonly port: PortOption;
   /**
@@ -33,25 +39,25 @@ export interface HttpListener {
 /** @throws SkeinError OPTION_INVALID when the address cannot be bound. */
 export async function listenHttp(init: ListenInit): Promise<HttpListener> {
   const localSockets = new WeakSet<object>();
+  const connections = new Connections(init.connectionsMax);
   let url = '';
   const app = buildServer({
     ...init,
     allowedHosts: [...(init.allowedHosts ?? []), init.host, hostname()],
     localSockets,
+    onAuthenticated: (socket) => connections.authenticated(socket),
     httpUrl: () => url,
     pageUrls: () => [url, ...otherUrls(init.host, portOf(tcp))],
   });
   await app.ready();
-  const newServer = (): Server => {
-    const server = createServer(
-      { headersTimeout: REQUEST_TIMEOUT_MS, requestTimeout: 0 },
-      (request, response) => app.routing(request, response),
+  const newServer = (): Server =>
+    createServer({ headersTimeout: REQUEST_TIMEOUT_MS, requestTimeout: 0 }, (request, response) =>
+      app.routing(request, response),
     );
-    server.maxConnections = HTTP_CONNECTIONS_MAX;
-    return server;
-  };
   const tcp = newServer();
+  connections.watch(tcp);
   const local = newServer();
+  local.maxConnections = HTTP_CONNECTIONS_MAX;
   local.on('connection', (socket: Socket) => localSockets.add(socket));
   const hand = (socket: Socket): void => void local.emit('connection', socket);
   const bound =

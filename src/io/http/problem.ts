@@ -19,6 +19,8 @@ export interface Problem {
   readonly code?: ErrorCode;
   readonly hint?: string;
   readonly problems?: readonly unknown[];
+  /** True if the request was refused only because the node is busy, so that sending it again will help. */
+  readonly retryable?: boolean;
 }
 
 const statuses: { readonly [code in ErrorCode]?: number } = {
@@ -77,6 +79,7 @@ function skeinProblem(error: SkeinError): Problem {
     detail: error.message,
     code: error.code,
     ...(hint === '' ? {} : { hint }),
+    ...(error.data['retryable'] === true ? { retryable: true } : {}),
     ...(Array.isArray(problems) ? { problems: problems.slice(0, PROBLEMS_MAX) } : {}),
   };
 }

@@ -1,5 +1,5 @@
 /** The cluster: status, nodes, drain, health. */
-import type { FastifyInstance } from 'fastify';
+import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { SkeinError } from '../../errors.ts';
 import type { ClusterStatus, NodeApi, NodeView } from '../../runtime/api.ts';
 import { route, verbs } from './route.ts';
@@ -16,16 +16,20 @@ export const healthPaths: readonly string[] = [
   '/api/v1/health',
 ];
 
+const DAMAGED_LOG = 'the log of this node is damaged; run `skein status` on the node for details';
+
 interface ClusterRoutesInit {
   readonly api: NodeApi;
   /** Where HTTP listens, known only after it does. */
   readonly httpUrl: () => string;
   readonly joinCommands: () => readonly string[];
+  /** Whether a request to a path that needs no token would pass authentication. */
+  readonly isAdmitted: (request: FastifyRequest) => Promise<boolean>;
 }
 
 export function clusterRoutes(
   app: FastifyInstance,
-  { api, httpUrl, joinCommands }: ClusterRoutesInit,
+  { api, httpUrl, joinCommands, isAdmitted }: ClusterRoutesInit,
 ): void {
   const listNodes = (): view.NodeListJson => {
     const nodes = api.nodes().map(view.presentNode);
@@ -140,10 +144,13 @@ export function clusterRoutes(
       return view.presentStatus(api.status(), httpUrl());
     },
   );
-  healthRoutes(app, api);
+  healthRoutes(app, { api, isAdmitted });
 }
 
-function healthRoutes(app: FastifyInstance, api: NodeApi): void {
+function healthRoutes(
+  app: FastifyInstance,
+  { api, isAdmitted }: Pick<ClusterRoutesInit, 'api' | 'isAdmitted'>,
+): void {
   // An answer at all shows that the event loop turns.
   route(
     app,
@@ -162,8 +169,11 @@ function healthRoutes(app: FastifyInstance, api: NodeApi): void {
       'GET',
       path,
       { summary, query: readyQuerySchema, answer: view.healthSchema },
-      ({ query: { verbose } }, reply) => {
-        const checks = readiness(api.status());
+      async ({ query: { verbose }, request }, reply) => {
+        const cluster = api.status();
+        // The advice for a damaged log names the data directory.
+        const isHidden = cluster.node.phase === 'damaged' && !(await isAdmitted(request));
+        const checks = readiness(isHidden ? { ...cluster, advice: DAMAGED_LOG } : cluster);
         const failed = checks.filter((check) => !check.ok);
         reply.code(failed.length === 0 ? 200 : 503);
         const reason = failed.map((check) => check.message).join('; ');

@@ -6,12 +6,12 @@ import type { EncodedSpec } from '../../protocol/spec-codec.ts';
 import type { NodeApi } from '../../runtime/api.ts';
 import type { CompileText } from '../submissions/compile-text.ts';
 import { readSubmission } from '../submissions/read.ts';
-import { BodyCollector } from './collect-body.ts';
 import { pipelineCheckSchema, type PipelineCheckJson } from './pipeline-views.ts';
 import { route } from './route.ts';
 import { accepted, keyOf } from './routes-runs.ts';
 import { pipelineBodySchema, requestKeySchema, submitBodySchema } from './schemas.ts';
 import { acceptedSchema } from './run-views.ts';
+import { SubmissionBodies } from './submission-bodies.ts';
 
 /** @param body is gone after this. */
 export type CheckPipeline = (
@@ -30,20 +30,17 @@ interface SubmitRoutesInit {
 
 /** @param scope of their own, since their bodies are not read as others are. */
 export function submitRoutes(scope: FastifyInstance, init: SubmitRoutesInit): void {
-  const bodies = new BodyCollector(init.submissionBytesMax);
+  const bodies = new SubmissionBodies(init.submissionBytesMax);
   scope.removeAllContentTypeParsers();
-  scope.addContentTypeParser('application/json', (request: FastifyRequest, payload: Readable) =>
-    bodies.collect(payload, Number(request.headers['content-length'] ?? NaN)),
-  );
-  const read = async <T>(
-    { body }: FastifyRequest,
+  // The handler reads the stream itself, so a request that is refused earlier never holds a reservation.
+  scope.addContentTypeParser('application/json', (_request, payload, done) => done(null, payload));
+  const read = <T>(
+    { body, headers }: FastifyRequest,
     perform: (bytes: Uint8Array<ArrayBuffer>) => Promise<T>,
-  ): Promise<T> => {
-    const bytes = (body ?? new Uint8Array(0)) as Uint8Array<ArrayBuffer>;
-    // It may be gone to another thread soon.
-    const { byteLength } = bytes;
-    return perform(bytes).finally(() => bodies.release(byteLength));
-  };
+  ): Promise<T> =>
+    body === undefined
+      ? perform(new Uint8Array(0))
+      : bodies.receive(body as Readable, Number(headers['content-length'] ?? NaN), perform);
   route(
     scope,
     'POST',
@@ -57,8 +54,10 @@ export function submitRoutes(scope: FastifyInstance, init: SubmitRoutesInit): vo
       status: 202,
     },
     async ({ request, headers }, reply) => {
-      const spec = await read(request, (bytes) => readSubmission(bytes, init));
-      return accepted(reply, await init.api.submit(spec, keyOf(headers)));
+      const submitted = await read(request, async (bytes) =>
+        init.api.submit(await readSubmission(bytes, init), keyOf(headers)),
+      );
+      return accepted(reply, submitted);
     },
   );
   // Two colons are one in the path.

@@ -46,8 +46,8 @@ export interface HttpInit {
   readonly version: string;
   /** Bearer token for TCP; '' = none. @default '' */
   readonly token?: string;
-  /** Where it is kept, for whoever lacks it. @default 'SKEIN_HTTP_TOKEN of the node' */
-  readonly tokenPlace?: string;
+  /** Called with the connection of each TCP request that passes authentication. */
+  readonly onAuthenticated?: (socket: Socket) => void;
   /** Whether the program at the other end of a TCP connection needs no token. @default all need it */
   readonly isTrusted?: (socket: Socket) => Promise<boolean>;
   /** The system user at the other end, where that is known. @default it is not */
@@ -91,7 +91,7 @@ export function buildServer(init: HttpInit): FastifyInstance {
     token,
     hasSession: async (request: FastifyRequest) =>
       sessions.holds(request.headers.cookie, await userOf(request.raw.socket)),
-    tokenPlace: init.tokenPlace ?? 'SKEIN_HTTP_TOKEN of the node',
+    onAuthenticated: (request: FastifyRequest) => init.onAuthenticated?.(request.raw.socket),
     isTrusted: (request: FastifyRequest) => isTrusted(request.raw.socket),
     allowedHosts: init.allowedHosts ?? [],
     openPaths,
@@ -134,10 +134,11 @@ export function buildServer(init: HttpInit): FastifyInstance {
   specRoutes(app, init.api, init.blobs);
   queueRoutes(app, init.api);
   metricsRoute(app, { api: init.api, blobs: init.blobs, version: init.version });
-  clusterRoutes(app, { api: init.api, httpUrl, joinCommands });
+  const admits = (request: FastifyRequest): Promise<boolean> => isAdmitted(request, guardInit);
+  clusterRoutes(app, { api: init.api, httpUrl, joinCommands, isAdmitted: admits });
   const { pageUrls = () => [] } = init;
   sessionRoute(app, { sessions, token, userOf, pageUrls });
-  pageRoutes(app, init.pageFolder, (request) => isAdmitted(request, guardInit));
+  pageRoutes(app, init.pageFolder, admits);
   documentRoute(app, init.version, served);
   return app;
 }

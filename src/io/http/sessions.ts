@@ -8,6 +8,7 @@ import type { FastifyInstance } from 'fastify';
 import * as z from 'zod';
 import { SkeinError } from '../../errors.ts';
 import { isToken } from './guard.ts';
+import { LOGIN_BODY_BYTES_MAX } from './limits.ts';
 import { route, verbs } from './route.ts';
 
 /** Half a day: whoever watches the machines of a working day logs in once. */
@@ -108,6 +109,7 @@ export function sessionRoute(
     {
       summary: 'Exchange the token, or the login of a link, for a cookie, as the page does',
       isOpen: true,
+      bodyBytesMax: LOGIN_BODY_BYTES_MAX,
       body: z.union([
         z.strictObject({ token: z.string().max(1024) }),
         z.strictObject({ login: z.string().max(100) }),

@@ -34,6 +34,7 @@ export const problemSchema = z
     status: z.int(),
     detail: z.string(),
     code: z.string().optional(),
+    retryable: z.boolean().optional(),
     hint: z.string().optional(),
     problems: z.array(z.unknown()).optional(),
   })

@@ -2,8 +2,20 @@
 
 /** The body of a submission. @limit http 100,000 modules with commands and variables of a few hundred characters fit. */
 export const SUBMISSION_BYTES_MAX = 128 * 1024 * 1024;
-/** Bodies of submissions that one node holds at a time; who sends more is asked to try again. */
-export const SUBMISSIONS_BYTES_MAX = 512 * 1024 * 1024;
+/** A submission that counts as small and never waits for large ones. @limit http */
+export const SMALL_SUBMISSION_BYTES_MAX = 1024 * 1024;
+/** Bodies of all small submissions that one node handles at a time. @limit http */
+export const SMALL_SUBMISSIONS_BYTES_MAX = 32 * 1024 * 1024;
+/** Bodies of all larger submissions that one node handles at a time. @limit http */
+export const LARGE_SUBMISSIONS_BYTES_MAX = SUBMISSION_BYTES_MAX;
+/** Time that a submission waits for its turn before it is refused with 429. @limit http The command line gives up on a silent node after 35 s. */
+export const SUBMISSION_WAIT_MS_MAX = 20_000;
+/** The start of a body is buffered without a reservation, so a client that sends only headers holds none. */
+export const SUBMISSION_UNRESERVED_BYTES = 64 * 1024;
+/** An upload that is slower than this loses its reservation when another submission is waiting. */
+export const UPLOAD_BYTES_PER_SECOND_MIN = 256 * 1024;
+/** The speed of an upload is measured over this interval. */
+export const UPLOAD_CHECK_MS = 2000;
 /** A longer body is read by a thread of its own; a shorter one takes a few milliseconds where it is. */
 export const SUBMISSION_HERE_BYTES_MAX = 16 * 1024;
 /** The same for the text of a pipeline, which takes ten times as long as a run that is compiled already. */

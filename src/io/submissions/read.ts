@@ -16,6 +16,12 @@ export interface ReadHere {
   readonly readElsewhere?: ((body: Uint8Array<ArrayBuffer>) => Promise<EncodedSpec>) | undefined;
 }
 
+/**
+ * Matches everything that lets a short pipeline take long to compile: lists of items, functions that build values, YAML
+ * aliases, and escapes, which could spell any of these.
+ */
+const mayExpand = /matrix|foreach|json|format|join|[*\\]/i;
+
 /** Short ones here, since the way to another thread and back takes longer. @throws SkeinError as `specOfSubmission` does */
 export async function readSubmission(
   bytes: Uint8Array<ArrayBuffer>,
@@ -27,7 +33,7 @@ export async function readSubmission(
   const { pipeline } = (body ?? {}) as { readonly pipeline?: unknown };
   return readElsewhere !== undefined &&
     typeof pipeline === 'string' &&
-    pipeline.length > PIPELINE_HERE_LENGTH_MAX
+    (pipeline.length > PIPELINE_HERE_LENGTH_MAX || mayExpand.test(pipeline))
     ? readElsewhere(bytes)
     : specOfSubmission(body, compile);
 }

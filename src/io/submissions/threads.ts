@@ -8,6 +8,7 @@ import type { PipelineCheckJson } from '../http/pipeline-views.ts';
 import { TOO_LARGE_HINT } from './check-size.ts';
 import type { SubmissionPlace } from './compile-text.ts';
 import {
+  SMALL_SUBMISSION_BYTES_MAX,
   SUBMISSION_MEMORY_MIB_MAX,
   SUBMISSION_READ_MS_MAX,
   SUBMISSION_THREADS_MAX,
@@ -23,6 +24,7 @@ type Answer = EncodedSpec | PipelineCheckJson;
 
 interface Job {
   readonly task: Task;
+  readonly isLarge: boolean;
   readonly resolve: (answer: Answer) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -61,9 +63,15 @@ export class SubmissionThreads {
       throw new SkeinError(
         'LIMIT_EXCEEDED',
         `${SUBMISSIONS_WAITING_MAX} large submissions wait to be read at this node`,
+        { retryable: true },
       );
     const { promise, resolve, reject } = Promise.withResolvers<Answer>();
-    this.#waiting.push({ task, resolve, reject });
+    this.#waiting.push({
+      task,
+      isLarge: task.body.byteLength > SMALL_SUBMISSION_BYTES_MAX,
+      resolve,
+      reject,
+    });
     this.#next();
     return promise;
   }
@@ -75,10 +83,15 @@ export class SubmissionThreads {
     for (const thread of this.#threads) thread.end(error);
   }
 
+  /** Parsing takes many times the size of a body, so large ones are parsed one at a time. That also leaves a thread for small ones. */
   #next(): void {
-    if (this.#waiting.length === 0) return;
-    const free = [...this.#threads].find((thread) => !thread.busy);
-    if (free !== undefined) free.begin(this.#waiting.shift()!);
+    const threads = [...this.#threads];
+    const hasLarge = threads.some((thread) => thread.hasLargeJob);
+    const at = this.#waiting.findIndex(({ isLarge }) => !isLarge || !hasLarge);
+    if (at === -1) return;
+    const take = (): Job => this.#waiting.splice(at, 1)[0]!;
+    const free = threads.find((thread) => !thread.busy);
+    if (free !== undefined) free.begin(take());
     else if (this.#threads.size < SUBMISSION_THREADS_MAX) {
       const thread: SubmissionThread = new SubmissionThread(
         this.#init,
@@ -89,7 +102,7 @@ export class SubmissionThreads {
         },
       );
       this.#threads.add(thread);
-      thread.begin(this.#waiting.shift()!);
+      thread.begin(take());
     }
   }
 }
@@ -125,6 +138,10 @@ class SubmissionThread {
 
   get busy(): boolean {
     return this.#job !== undefined;
+  }
+
+  get hasLargeJob(): boolean {
+    return this.#job?.isLarge === true;
   }
 
   begin(job: Job): void {

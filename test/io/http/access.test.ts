@@ -81,7 +81,7 @@ const asOther = promisify(execFile);
 const script =
   "const [url, token] = process.argv.slice(1); const answer = await fetch(url + '/api/v1/status', { headers: token === '' ? {} : { authorization: 'Bearer ' + token } }); console.log(JSON.stringify([answer.status, await answer.json()]))";
 
-test('another account needs the token, and is told where it is', { skip: root }, async (t) => {
+test('another account needs the token, and is told no path', { skip: root }, async (t) => {
   const { url } = await listen(t);
   const ask = async (token: string): Promise<[number, { detail: string; hint: string }]> => {
     const args = ['--input-type=module', '-e', script, url, token];
@@ -92,7 +92,8 @@ test('another account needs the token, and is told where it is', { skip: root },
     const [status, problem] = await ask(wrong);
     assert.equal(status, 401);
     assert.match(problem.detail, /Authorization: Bearer/);
-    assert.match(problem.hint, /\/config\/http\.token/);
+    assert.match(problem.hint, /http\.token/);
+    assert.doesNotMatch(JSON.stringify(problem), /\/config/);
   }
   assert.equal((await ask(TOKEN))[0], 200);
 });

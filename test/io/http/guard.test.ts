@@ -113,3 +113,15 @@ test('host names', () => {
   assert.equal(isAllowedHost('fe80::1', []), true);
   assert.equal(isAllowedHost('localhost.', []), false);
 });
+
+test('health checks name the data directory only to authenticated clients', async () => {
+  const { api, request } = testServer({ token: 'secret' });
+  const advice = 'type: skein log recover /home/ada/skein';
+  api.cluster = { ...api.cluster, advice, node: { ...api.cluster.node, phase: 'damaged' } };
+  const url = '/readyz?verbose';
+  const anonymous = await request({ url });
+  assert.equal(anonymous.statusCode, 503);
+  assert.doesNotMatch(anonymous.payload, /\/home/);
+  const owner = await request({ url, headers: { authorization: 'Bearer secret' } });
+  assert.match(owner.payload, /\/home\/ada/);
+});

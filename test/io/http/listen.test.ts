@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { get, request as httpRequest, type IncomingMessage } from 'node:http';
-import { createServer, type AddressInfo } from 'node:net';
+import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { once } from 'node:events';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,7 +10,7 @@ import { PassThrough, Writable } from 'node:stream';
 import type { ServerResponse } from 'node:http';
 import test, { type TestContext } from 'node:test';
 import { openEventStream } from '../../../src/io/http/event-stream.ts';
-import { SSE_STREAMS_MAX } from '../../../src/io/http/limits.ts';
+import { FIRST_REQUEST_MS_MAX, SSE_STREAMS_MAX } from '../../../src/io/http/limits.ts';
 import { listenHttp, type ListenInit } from '../../../src/io/http/listen.ts';
 import { isSkeinError } from '../../../src/errors.ts';
 import { FakeNode, fakeSpec } from '../../support/fake-node.ts';
@@ -242,4 +242,44 @@ test('a request that never ends its body does not hold others', async (t) => {
   slow.write('{');
   assert.equal((await read(`${listener.url}/livez`)).status, 200);
   slow.destroy();
+});
+
+/** Opens a connection and sends the text. If that is a complete request, waits for the start of the response. */
+async function rawConnection(t: TestContext, port: number, text: string): Promise<Socket> {
+  const socket = connect(port, '127.0.0.1').on('error', () => undefined);
+  t.after(() => socket.destroy());
+  await once(socket, 'connect');
+  socket.write(text);
+  if (text.endsWith('\r\n\r\n')) await once(socket, 'data');
+  return socket.resume();
+}
+
+const head = (path: string): string => `GET ${path} HTTP/1.1\r\nHost: localhost\r\n`;
+
+test('unauthenticated connections make way for the owner, whose own stay open', async (t) => {
+  const { listener } = await listen(t, { token: 'secret', connectionsMax: 4 });
+  const status = `${head('/api/v1/status')}Authorization: Bearer secret\r\n\r\n`;
+  const owner = await rawConnection(t, listener.port, status);
+  for (const text of ['', head('/'), `${head('/api/v1/status')}\r\n`, `${head('/livez')}\r\n`]) {
+    const first = await rawConnection(t, listener.port, text);
+    const evicted = new Promise((resolve) => first.once('close', resolve));
+    for (let count = 0; count < 6; count++) await rawConnection(t, listener.port, text);
+    const answer = await read(`${listener.url}/api/v1/status`, { authorization: 'Bearer secret' });
+    assert.equal(answer.status, 200, text);
+    await evicted;
+    owner.write(status);
+    assert.match(String(await once(owner, 'data')), /^HTTP\/1.1 200/);
+  }
+});
+
+test('a connection that sends no complete request is closed', async (t) => {
+  const { listener } = await listen(t);
+  t.mock.timers.enable({ apis: ['setTimeout'] });
+  const silent = await rawConnection(t, listener.port, head('/'));
+  const active = await rawConnection(t, listener.port, `${head('/livez')}\r\n`);
+  t.mock.timers.tick(FIRST_REQUEST_MS_MAX);
+  t.mock.timers.reset();
+  await once(silent, 'close');
+  active.write(`${head('/livez')}\r\n`);
+  assert.match(String(await once(active, 'data')), /^HTTP\/1.1 200/);
 });
