@@ -1,6 +1,7 @@
 /** Reads `if` and `continue-on-error` of a module. */
 import { SUCCESS } from '../core/cell/conditions.ts';
 import { CONDITION_LENGTH_MAX } from '../core/cell/limits.ts';
+import type { Condition } from '../core/cell/types.ts';
 import { compileCondition } from './condition.ts';
 import { ExpressionProblem, hasExpression, parseTemplate } from './expression-syntax.ts';
 import type { Fields } from './fields.ts';
@@ -70,7 +71,13 @@ export function checkConditionOf(
   const before = problems.count;
   checkCondition(draft, text, { ...scope, label }, problems);
   if (problems.count > before || scope.needs === undefined || scope.needs.size > 0) return;
-  const { under, open } = compileCondition(draft.text, undefined);
+  let condition: Condition;
+  try {
+    condition = compileCondition(draft.text, undefined);
+  } catch (error) {
+    return problems.add(draft.span, `${label} cannot be evaluated: ${(error as Error).message}`);
+  }
+  const { under, open } = condition;
   if (!open && under !== 0 && (under & SUCCESS) === 0)
     problems.add(draft.span, `${label} is never true: it needs nothing that could end badly`, {
       hint: 'name what it cleans up after: needs: [MODULE]',

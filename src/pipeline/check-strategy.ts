@@ -10,6 +10,7 @@ import { strategyKeys } from './keys.ts';
 import { combinationsOf, MatrixProblem, type Matrix, type MatrixList } from '../core/lib/matrix.ts';
 import type { PipelineForeach } from './model.ts';
 import { quote, type Problems } from './problems.ts';
+import { chargeMatrix } from './work-limit.ts';
 
 const FORM = 'a list, or one expression that gives one, such as ${{ fromJSON(params.NAME) }}';
 
@@ -110,7 +111,7 @@ function doubtExcludes(
 
 function literalCombinations(matrix: Matrix): readonly Noted[] | string {
   try {
-    const made = combinationsOf(matrix, () => ({ value: null }), FOREACH_ITEMS_MAX);
+    const made = combinationsOf(matrix, () => ({ value: null }), FOREACH_ITEMS_MAX, chargeMatrix);
     return made.length === 0 ? 'has no combination' : made;
   } catch (error) {
     if (error instanceof MatrixProblem) return error.message;

@@ -39,6 +39,7 @@ import { didYouMean, NOWHERE, Problems, quote, type ProblemDetail } from './prob
 import { compileCommand } from './command.ts';
 import { readsAny, standInsFor } from './stand-ins.ts';
 import { suggest } from './suggest.ts';
+import { WorkLimit } from './work-limit.ts';
 
 export interface CompileOptions extends FileOptions {
   /** The run is looked at and not submitted: required parameters may be missing. @default false */
@@ -98,14 +99,16 @@ export async function compileRun(
     name: expanded.name,
     params: { ...params, ...sources },
     env: withWrittenNumbers(expanded.env, numbers),
-    modules: expanded.modules.map((module) => {
-      const plain = {
-        ...withNumbers(compileModule(module, { params, standIns }, positions, bundles), numbers),
-        ...foreachField(module, expanded, positions, { params, standIns, named, onDoubt }),
-      };
-      const settled = withOpenWords(plain, module, { params, standIns });
-      return requiringOwnTools(withOnlyItems(settled, module, items.get(module.name), standIns));
-    }),
+    modules: new WorkLimit().run(expanded.origin.file, () =>
+      expanded.modules.map((module) => {
+        const plain = {
+          ...withNumbers(compileModule(module, { params, standIns }, positions, bundles), numbers),
+          ...foreachField(module, expanded, positions, { params, standIns, named, onDoubt }),
+        };
+        const settled = withOpenWords(plain, module, { params, standIns });
+        return requiringOwnTools(withOnlyItems(settled, module, items.get(module.name), standIns));
+      }),
+    ),
     bundles: Object.fromEntries(
       Array.from(bundles.values(), ({ name, carried }) => [name, carried]),
     ),
@@ -189,7 +192,7 @@ function compileModule(
       ? {}
       : {
           condition: {
-            ...compileCondition(condition, readsAny(condition, standIns) ? undefined : params),
+            ...conditionOf(name, condition, { params, standIns }),
             ...writtenField(module),
           },
         }),
@@ -199,6 +202,20 @@ function compileModule(
     ...(module.together.length === 0 ? {} : { together: module.together }),
     ...wordsOf(module),
   };
+}
+
+/** @throws SkeinError PARAM_INVALID */
+function conditionOf(module: string, text: string, { params, standIns }: GivenParams): Condition {
+  try {
+    return compileCondition(text, readsAny(text, standIns) ? undefined : params);
+  } catch (error) {
+    throw new SkeinError(
+      'PARAM_INVALID',
+      `module ${quote(module)}: \`if\` cannot be evaluated: ${(error as Error).message}`,
+      {},
+      { cause: error },
+    );
+  }
 }
 
 function writtenField({ condition, writtenCondition }: PipelineModule): Pick<Condition, 'written'> {

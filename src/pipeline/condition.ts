@@ -3,55 +3,71 @@ import { type Expr } from '@actions/expressions';
 import { CANCELLED, FAILURE, SKIPPED, SUCCESS } from '../core/cell/conditions.ts';
 import { UNDER_ALL } from '../core/cell/limits.ts';
 import type { Condition, Json } from '../core/cell/types.ts';
-import type { ConditionAnswer, EvaluateCondition } from '../ports/conditions.ts';
+import type { EvaluateCondition } from '../ports/conditions.ts';
 import {
   functionsOf,
   parseCondition,
   referencesOf,
   standingFunctions,
 } from './expression-syntax.ts';
-import { holdingUnder } from './expressions.ts';
+import { ConditionEvaluation, parsingSteps, type ExpressionContext } from './expressions.ts';
+import { CONDITION_STEPS_MAX } from './limits.ts';
 
-const all = [SUCCESS, FAILURE, SKIPPED, CANCELLED] as const;
+/** The cost of preparing one item for its evaluation. */
+const STEPS_PER_ITEM = 20;
 
 /** `success()` is meant where none of the four functions is used. */
-function asksForStanding(expression: Expr): boolean {
-  return functionsOf(expression).some((name) => standingFunctions.includes(name));
+function standingsOf(expression: Expr): readonly number[] {
+  return functionsOf(expression).some((name) => standingFunctions.includes(name))
+    ? [SUCCESS, FAILURE, SKIPPED, CANCELLED]
+    : [SUCCESS];
 }
 
-/** @param params undefined: nothing is known of them. */
+/** @param params undefined: nothing is known of them. @throws Error when it cannot be evaluated. */
 export function compileCondition(
   text: string,
   params: Readonly<Record<string, Json>> | undefined,
 ): Condition {
   const expression = parseCondition(text);
-  const possible = asksForStanding(expression) ? UNDER_ALL : SUCCESS;
+  const standings = standingsOf(expression);
   const open = referencesOf(expression, text).some(
     ({ context }) => params === undefined || context !== 'params',
   );
-  const holds = (standing: number): boolean =>
-    (standing & possible) !== 0 && holdingUnder(expression, standing, { params: params ?? {} });
-  return { text, under: open ? possible : sum(all.filter(holds)), open };
+  const under = open
+    ? sum(standings)
+    : new ConditionEvaluation(expression, { params: params ?? {} }).under(standings);
+  return { text, under, open };
 }
 
-export const evaluateCondition: EvaluateCondition = (text, context, items): ConditionAnswer => {
+export const evaluateCondition: EvaluateCondition = function* (text, context, items, slice) {
+  if (slice.spent(parsingSteps(text))) yield undefined;
   const expression = parseCondition(text);
-  const standings = asksForStanding(expression) ? all : [SUCCESS];
-  const under = (item?: ReturnType<typeof items>[number], index = 0): number =>
-    sum(
-      standings.filter((standing) =>
-        holdingUnder(expression, standing, {
-          ...context,
-          ...(item?.type === 'value' ? { item: { ...item, index } } : {}),
-        }),
-      ),
-    );
+  const standings = standingsOf(expression);
+  const evaluation = new ConditionEvaluation(expression, context);
+  const under = (item?: ExpressionContext['item']): number => {
+    const before = evaluation.steps;
+    try {
+      return evaluation.under(standings, item);
+    } finally {
+      // An evaluation that fails has used its share of the turn, too.
+      slice.spent(evaluation.steps - before + STEPS_PER_ITEM);
+    }
+  };
   if (!referencesOf(expression, text).some(({ context: name }) => name === 'item'))
     return { under: under(), items: new Uint8Array(0) };
-  const ofItems = Uint8Array.from(items(), under);
+  const list = items();
+  slice.spent(list.length);
+  const ofItems = new Uint8Array(list.length);
+  for (const [index, item] of list.entries()) {
+    if (slice.over) yield undefined;
+    ofItems[index] = under(item.type === 'value' ? { ...item, index } : undefined);
+    if (evaluation.steps > CONDITION_STEPS_MAX)
+      throw new Error(
+        `evaluating it for ${list.length} items exceeds the limit of ${CONDITION_STEPS_MAX.toLocaleString('en')} steps; filter the list in a command instead`,
+      );
+  }
   // Where the list is empty, or none, that is for the module to say.
-  const any = ofItems.length === 0 ? UNDER_ALL : ofItems.reduce((bits, each) => bits | each, 0);
-  return { under: any, items: ofItems };
+  return { under: list.length === 0 ? UNDER_ALL : sum([...ofItems]), items: ofItems };
 };
 
 function sum(bits: readonly number[]): number {

@@ -3,11 +3,15 @@
  * What an expression gives becomes the value of a variable and is never read again as an expression or as shell code.
  */
 import { data, Evaluator, type Expr } from '@actions/expressions';
+import { Binary } from '@actions/expressions/ast';
+import { FilteredArray } from '@actions/expressions/filtered_array';
+import { truthy } from '@actions/expressions/result';
 import type { Json } from '../core/cell/types.ts';
-import { notedList, notedMap, parseNoted, rawNumber, type Noted } from '../core/lib/written.ts';
+import type { Noted } from '../core/lib/written.ts';
 import { SkeinError } from '../errors.ts';
 import { CANCELLED, FAILURE, SUCCESS } from '../core/cell/conditions.ts';
-import { UNDER_ALL } from '../core/cell/limits.ts';
+import { meteredFunctions, type Functions } from './expression-functions.ts';
+import { CHARACTERS_PER_STEP, Meter } from './expression-meter.ts';
 import {
   HASH_FILES,
   hasExpression,
@@ -16,7 +20,20 @@ import {
   parseTemplate,
   WHOLE_ITEM,
 } from './expression-syntax.ts';
+import {
+  chargeCaseFolding,
+  dataOf,
+  LazyMap,
+  lengthOf,
+  notedOf,
+  textOf,
+  type Value,
+} from './expression-values.ts';
 
+/** The cost of one operator, name or call, without its data. */
+const STEPS_PER_NODE = 4;
+/** `hashFiles` matches its patterns against every source file. The steps allow some 300 calls for one module. */
+const STEPS_PER_HASH = 10_000;
 /** Mostly the same few templates are evaluated again and again. */
 const PARSED_MAX = 512;
 
@@ -42,7 +59,7 @@ export interface ExpressionContext {
  * null becomes '', lists and objects become JSON, everything else its usual text.
  *
  * @throws SkeinError MODULE_SPAWN when an expression cannot be evaluated (`fromJSON` of text that is no JSON, a
- * variable that needs itself).
+ * variable that needs itself, a value or an evaluation over its limit).
  */
 export function evaluateEnv(
   env: Readonly<Record<string, string>>,
@@ -58,23 +75,91 @@ export function evaluateEnv(
   return result;
 }
 
+/** Charges every intermediate value by its size, which pays for whichever operator or function reads it next. */
+class MeteredEvaluator extends Evaluator {
+  readonly #meter: Meter;
+  #parent: Expr | undefined;
+
+  constructor(meter: Meter, ...rest: ConstructorParameters<typeof Evaluator>) {
+    super(...rest);
+    this.#meter = meter;
+  }
+
+  protected override eval(expression: Expr): Value {
+    const parent = this.#parent;
+    this.#parent = expression;
+    const value = super.eval(expression);
+    this.#parent = parent;
+    if (parent instanceof Binary) chargeCaseFolding(this.#meter, value);
+    const size =
+      value instanceof FilteredArray
+        ? value.values().length
+        : lengthOf(value) / CHARACTERS_PER_STEP;
+    this.#meter.charge(STEPS_PER_NODE + size);
+    return value;
+  }
+}
+
+/** The names and functions that expressions can use, and the meter that they are charged to. */
+class Scope {
+  readonly #meter: Meter;
+  readonly #names = new NameTable();
+  readonly #functions: ReturnType<typeof meteredFunctions>;
+
+  constructor(meter: Meter, context: Partial<ExpressionContext>, functions: Functions = {}) {
+    const { params, needs = {}, run = { id: '', name: '' }, item } = context;
+    this.#meter = meter;
+    this.#functions = meteredFunctions(meter, functions);
+    this.set('params', dataOf(meter, params));
+    this.set('needs', needsData(meter, needs));
+    this.set('run', dataOf(meter, run));
+    this.set('item', itemData(meter, item));
+  }
+
+  set(name: string, value: Value): void {
+    this.#names.byName.set(name, value);
+  }
+
+  evaluate(expression: Expr): Value {
+    return new MeteredEvaluator(this.#meter, expression, this.#names, this.#functions).evaluate();
+  }
+}
+
+class NameTable extends data.Dictionary {
+  readonly byName = new Map<string, Value>();
+
+  override get(name: string): Value | undefined {
+    return this.byName.get(name);
+  }
+}
+
 class EnvEvaluation {
   readonly #env: Readonly<Record<string, string>>;
   readonly #outer: Readonly<Record<string, string>>;
-  readonly #context = new ExactDictionary();
-  readonly #functions: typeof functions;
+  readonly #meter: Meter;
+  readonly #scope: Scope;
   readonly #done = new Map<string, string>();
   readonly #open = new Set<string>();
 
   constructor(env: Readonly<Record<string, string>>, context: ExpressionContext) {
     this.#env = env;
     this.#outer = context.env ?? {};
-    this.#functions = withHashFiles(context.hashFiles);
-    this.#context.add('params', dataOf(context.params));
-    this.#context.add('needs', new Needs(context.needs));
-    this.#context.add('run', dataOf({ ...(context.run ?? { id: '', name: '' }) }));
-    this.#context.add('item', itemData(context.item));
-    this.#context.add('env', new LazyEnv((name) => this.#read(name)));
+    // A module must be able to pass on all of its input, which can be larger than the fixed limits.
+    const meter = new Meter(() => JSON.stringify([context.params, context.needs], null, 2).length);
+    this.#meter = meter;
+    this.#scope = new Scope(meter, context, hashFilesFunction(meter, context));
+    // Variables can only be read by name: `env` as a whole would include the variable that reads it.
+    this.#scope.set(
+      'env',
+      new LazyMap(
+        meter,
+        () => [],
+        (name) => {
+          const value = this.#read(name);
+          return value === undefined ? undefined : new data.StringData(value);
+        },
+      ),
+    );
   }
 
   variable(name: string, template: string): string {
@@ -99,13 +184,11 @@ class EnvEvaluation {
 
   #template(name: string, template: string): string {
     try {
-      return parsedTemplate(template)
-        .map((part) =>
-          typeof part === 'string'
-            ? part
-            : textOf(new Evaluator(part, this.#context, this.#functions).evaluate()),
-        )
-        .join('');
+      return this.#meter.join(
+        parsedTemplate(template).map((part) =>
+          typeof part === 'string' ? part : textOf(this.#meter, this.#scope.evaluate(part)),
+        ),
+      );
     } catch (error) {
       if (error instanceof SkeinError) throw error;
       // The evaluator wraps what goes wrong inside an index.
@@ -133,118 +216,48 @@ function parsedTemplate(template: string): readonly (string | Expr)[] {
   return parts;
 }
 
-/** Names are exact and any name is just a name: the library's own folds case and stumbles over `constructor`. */
-class ExactDictionary extends data.Dictionary {
-  readonly #byName = new Map<string, data.ExpressionData>();
-
-  override add(key: string, value: data.ExpressionData): void {
-    this.#byName.set(key, value);
-  }
-
-  override get(key: string): data.ExpressionData | undefined {
-    return this.#byName.get(key);
-  }
-
-  override values(): data.ExpressionData[] {
-    return [...this.#byName.values()];
-  }
-
-  override pairs(): { key: string; value: data.ExpressionData }[] {
-    return Array.from(this.#byName, ([key, value]) => ({ key, value }));
-  }
-}
-
-/** Needed modules by name, and all of a part as `NAME/*`, of which only `result` is known. */
-class Needs extends ExactDictionary {
-  readonly #needs: ExpressionContext['needs'];
-
-  constructor(needs: ExpressionContext['needs']) {
-    super();
-    this.#needs = needs;
-    for (const [name, need] of Object.entries(needs)) this.add(name, dataOf(need));
-  }
-
-  override get(name: string): data.ExpressionData | undefined {
-    const known = super.get(name);
-    if (known !== undefined || !name.endsWith('/*')) return known;
-    const part = name.slice(0, -2);
-    const results = Object.entries(this.#needs).flatMap(([each, { result = 'success' }]) =>
-      each.startsWith(`${part}/`) || each.startsWith(`${part} (`) ? [result] : [],
-    );
-    const result = ['failure', 'cancelled', 'success'].find((word) => results.includes(word));
-    return dataOf({ result: result ?? (results.length === 0 ? 'success' : 'skipped') });
-  }
-}
-
-/** Variables evaluated when they are asked for. Only by name: `env` as a whole would need all of them, itself included. */
-class LazyEnv extends data.Dictionary {
-  readonly #read: (name: string) => string | undefined;
-
-  constructor(read: (name: string) => string | undefined) {
-    super();
-    this.#read = read;
-  }
-
-  override get(key: string): data.ExpressionData | undefined {
-    const value = this.#read(key);
-    return value === undefined ? undefined : new data.StringData(value);
-  }
-}
-
-/** Computes as a number, and becomes the text that was written. */
-class WrittenNumber extends data.NumberData {
-  readonly text: string;
-
-  constructor(value: number, text: string) {
-    super(value);
-    this.text = text;
-  }
-
-  override coerceString(): string {
-    return this.text;
-  }
-}
-
-function dataOf(value: Json | undefined, written: Json | undefined = value): data.ExpressionData {
-  if (value === null || value === undefined) return new data.Null();
-  if (typeof value === 'string') return new data.StringData(value);
-  if (typeof value === 'number')
-    return typeof written === 'string'
-      ? new WrittenNumber(value, written)
-      : new data.NumberData(value);
-  if (typeof value === 'boolean') return new data.BooleanData(value);
-  if (Array.isArray(value)) {
-    const list = new data.Array();
-    for (const [position, item] of (value as readonly Json[]).entries())
-      list.add(dataOf(item, (written as readonly Json[])[position]));
-    return list;
-  }
-  const dictionary = new ExactDictionary();
-  for (const [key, item] of Object.entries(value))
-    dictionary.add(key, dataOf(item, (written as Readonly<Record<string, Json>>)[key]));
-  return dictionary;
+/** Needed modules by name, and all modules of a reusable pipeline as `NAME/*`, of which only `result` is known. */
+function needsData(meter: Meter, needs: ExpressionContext['needs']): Value {
+  return new LazyMap(
+    meter,
+    () => Object.keys(needs),
+    (name) => {
+      if (Object.hasOwn(needs, name)) return dataOf(meter, needs[name]);
+      if (!name.endsWith('/*')) return undefined;
+      const part = name.slice(0, -2);
+      const all = Object.entries(needs);
+      meter.charge(all.length * STEPS_PER_NODE);
+      const results = all.flatMap(([each, { result = 'success' }]) =>
+        each.startsWith(`${part}/`) || each.startsWith(`${part} (`) ? [result] : [],
+      );
+      const result = ['failure', 'cancelled', 'success'].find((word) => results.includes(word));
+      return dataOf(meter, { result: result ?? (results.length === 0 ? 'success' : 'skipped') });
+    },
+  );
 }
 
 /** Fields of the item itself come before `value` and `index`. */
-function itemData(item: ExpressionContext['item']): data.ExpressionData {
+function itemData(meter: Meter, item: ExpressionContext['item']): Value {
   if (item === undefined) return new data.Null();
   const { index, value, written = value, path } = item;
-  const dictionary = new ExactDictionary();
-  const fields = (whole: Json): Readonly<Record<string, Json>> =>
-    path === undefined
-      ? { value: whole, index, ...fieldsOf(whole) }
-      : { path, name: path.slice(path.lastIndexOf('/') + 1), index };
-  const texts = fields(written);
-  for (const [name, field] of Object.entries(fields(value)))
-    dictionary.add(name, dataOf(field, texts[name]));
-  dictionary.add(WHOLE_ITEM, path === undefined ? dataOf(value, written) : dataOf(path));
-  return dictionary;
+  const fields = (whole: Json): Json => {
+    if (path !== undefined)
+      return { path, name: path.slice(path.lastIndexOf('/') + 1), index, [WHOLE_ITEM]: path };
+    const own = typeof whole === 'object' && whole !== null ? Object.entries(whole) : [];
+    meter.charge(own.length * STEPS_PER_NODE);
+    return { value: whole, index, ...Object.fromEntries(own), [WHOLE_ITEM]: whole };
+  };
+  return dataOf(meter, fields(value), item.written === undefined ? undefined : fields(written));
 }
 
-function fieldsOf(value: Json): Readonly<Record<string, Json>> {
-  return typeof value === 'object' && value !== null
-    ? Object.fromEntries(Object.entries(value))
-    : {};
+function hashFilesFunction(meter: Meter, { hashFiles }: ExpressionContext): Functions {
+  if (hashFiles === undefined) return {};
+  return {
+    [HASH_FILES.name]: (...patterns) => {
+      meter.charge(STEPS_PER_HASH);
+      return new data.StringData(hashFiles(patterns.map((pattern) => textOf(meter, pattern))));
+    },
+  };
 }
 
 /** What an expression over parameters, and maybe an item, gives. @throws Error when it cannot be evaluated. */
@@ -253,129 +266,61 @@ export function evaluateOverParams(
   params: Readonly<Record<string, Json>>,
   item?: ExpressionContext['item'],
 ): Noted {
-  const context = new ExactDictionary();
-  context.add('params', dataOf(params));
-  context.add('item', itemData(item));
-  return notedOf(new Evaluator(parseExpression(text), context, functions).evaluate());
+  const meter = new Meter();
+  meter.charge(parsingSteps(text));
+  const scope = new Scope(meter, { params, ...(item === undefined ? {} : { item }) });
+  return notedOf(meter, scope.evaluate(parseExpression(text)));
 }
 
-/**
- * Whether a condition holds when the needs of its module stand so (`core/cell/conditions.ts`).
- * @throws Error when it cannot be evaluated.
- */
-export function holdingUnder(
-  expression: Expr,
-  standing: number,
-  { params, needs = {}, run, item }: Partial<ExpressionContext>,
-): boolean {
-  const context = new ExactDictionary();
-  context.add('params', dataOf(params));
-  context.add('needs', new Needs(needs));
-  context.add('run', dataOf({ ...(run ?? { id: '', name: '' }) }));
-  context.add('item', itemData(item));
-  const known = new Map(functions);
-  for (const [name, bits] of Object.entries(standingOfFunction))
-    known.set(name, {
-      name,
-      minArgs: 0,
-      maxArgs: 0,
-      call: () => new data.BooleanData((bits & standing) !== 0),
+/** The cost of parsing an expression and setting up its evaluation. */
+export function parsingSteps(text: string): number {
+  return 100 + 2 * text.length;
+}
+
+/** Evaluates one condition for any number of items. Data that was converted for one item is reused for the next. */
+export class ConditionEvaluation {
+  readonly #expression: Expr;
+  readonly #meter = new Meter();
+  readonly #scope: Scope;
+  #standing = SUCCESS;
+  #readsStanding = false;
+
+  constructor(expression: Expr, context: Partial<ExpressionContext>) {
+    this.#expression = expression;
+    const is = (standing: number) => (): Value => {
+      this.#readsStanding = true;
+      return new data.BooleanData(this.#standing === standing);
+    };
+    this.#scope = new Scope(this.#meter, context, {
+      success: is(SUCCESS),
+      failure: is(FAILURE),
+      cancelled: is(CANCELLED),
+      always: () => new data.BooleanData(true),
     });
-  return isTrue(new Evaluator(expression, context, known).evaluate());
-}
-
-function isTrue(value: data.ExpressionData): boolean {
-  if (value instanceof data.NumberData) return value.value !== 0 && !Number.isNaN(value.value);
-  if (value instanceof data.BooleanData) return value.value;
-  return !(value instanceof data.Null) && (!value.primitive || value.coerceString() !== '');
-}
-
-function notedOf(value: data.ExpressionData): Noted {
-  if (value instanceof data.Dictionary)
-    return notedMap(value.pairs().map((pair) => [pair.key, notedOf(pair.value)]));
-  if (value instanceof data.Array) {
-    const { values, written } = notedList(value.values().map(notedOf));
-    return written === undefined ? { value: values } : { value: values, written };
   }
-  if (value instanceof WrittenNumber) return { value: value.value, written: value.text };
-  if (value instanceof data.Null) return { value: null };
-  if (value instanceof data.NumberData || value instanceof data.BooleanData)
-    return { value: value.value };
-  return { value: value.coerceString() };
-}
 
-/** For `JSON.stringify`. */
-function jsonOf(value: data.ExpressionData): unknown {
-  if (value instanceof data.Dictionary)
-    return Object.fromEntries(value.pairs().map((pair) => [pair.key, jsonOf(pair.value)]));
-  if (value instanceof data.Array) return value.values().map(jsonOf);
-  return value instanceof WrittenNumber ? rawNumber(value.text) : notedOf(value).value;
-}
+  /** The steps of all evaluations so far. */
+  get steps(): number {
+    return this.#meter.steps;
+  }
 
-function textOf(value: data.ExpressionData): string {
-  if (value instanceof WrittenNumber) return value.text;
-  if (value instanceof data.NumberData) return String(value.value);
-  return value.primitive ? value.coerceString() : JSON.stringify(jsonOf(value));
-}
-
-/** The functions of `if`, by how the needs stand. */
-const standingOfFunction: Readonly<Record<string, number>> = {
-  success: SUCCESS,
-  failure: FAILURE,
-  cancelled: CANCELLED,
-  always: UNDER_ALL,
-};
-
-/** In place of the library's, which stumble over long lists and odd names. */
-const functions = new Map([
-  [
-    'tojson',
-    {
-      name: 'toJSON',
-      minArgs: 1,
-      maxArgs: 1,
-      call: (...args: data.ExpressionData[]) =>
-        new data.StringData(JSON.stringify(jsonOf(args[0] ?? new data.Null()), null, 2)),
-    },
-  ],
-  [
-    'fromjson',
-    {
-      name: 'fromJSON',
-      minArgs: 1,
-      maxArgs: 1,
-      call: (...args: data.ExpressionData[]) => parseJson(args[0]?.coerceString() ?? ''),
-    },
-  ],
-  [
-    'join',
-    {
-      name: 'join',
-      minArgs: 1,
-      maxArgs: 2,
-      call: (...[list, separator]: data.ExpressionData[]) => {
-        const items = list instanceof data.Array ? list.values() : list === undefined ? [] : [list];
-        return new data.StringData(
-          items.map(textOf).join(separator === undefined ? ',' : textOf(separator)),
-        );
-      },
-    },
-  ],
-]);
-
-function withHashFiles(hashFiles: ExpressionContext['hashFiles']): typeof functions {
-  if (hashFiles === undefined) return functions;
-  const call = (...patterns: data.ExpressionData[]): data.StringData =>
-    new data.StringData(hashFiles(patterns.map(textOf)));
-  const { name, minArgs, maxArgs } = HASH_FILES;
-  return new Map([...functions, [name, { name, minArgs, maxArgs, call }]]);
-}
-
-function parseJson(text: string): data.ExpressionData {
-  try {
-    const { value, written } = parseNoted(text);
-    return dataOf(value, written);
-  } catch {
-    throw new Error(`fromJSON: not JSON: ${text.length > 80 ? `${text.slice(0, 80)}…` : text}`);
+  /**
+   * Returns the bits of the given standings (`core/cell/conditions.ts`) under which the condition holds.
+   * @throws Error when it cannot be evaluated.
+   */
+  under(standings: readonly number[], item?: ExpressionContext['item']): number {
+    this.#meter.restart();
+    this.#scope.set('item', itemData(this.#meter, item));
+    let bits = 0;
+    let holds: boolean | undefined;
+    this.#readsStanding = false;
+    for (const standing of standings) {
+      this.#standing = standing;
+      // A result that did not depend on the standing is the same for all of them.
+      if (holds === undefined || this.#readsStanding)
+        holds = truthy(this.#scope.evaluate(this.#expression));
+      if (holds) bits |= standing;
+    }
+    return bits;
   }
 }

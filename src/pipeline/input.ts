@@ -16,7 +16,7 @@ import {
   type YAMLMap,
 } from 'yaml';
 import { withoutJsonComments } from './json-comments.ts';
-import { ALIAS_NODES_MAX, NESTING_MAX } from './limits.ts';
+import { ALIAS_NODES_MAX, ALIAS_TEXT_LENGTH_MAX, NESTING_MAX } from './limits.ts';
 import { NOWHERE, quote, type Problems, type Span } from './problems.ts';
 import { explainSyntax, lossOf, oddSpaceAt, type Slip } from './yaml-slips.ts';
 
@@ -110,9 +110,14 @@ class YamlReader {
   readonly #document: Document;
   readonly #text: string;
   readonly #problems: Problems;
-  readonly #anchors = new Map<string, { readonly node: InputNode; readonly size: number }>();
+  readonly #anchors = new Map<
+    string,
+    { readonly node: InputNode; readonly size: number; readonly length: number }
+  >();
   #size = 0;
   #aliased = 0;
+  /** Characters that aliases have added so far. */
+  #aliasedLength = 0;
   /** Under which the value stands that is read. */
   #key = '';
   /** Something could not be read, so that what follows from it would be blamed on the wrong place. */
@@ -134,10 +139,15 @@ class YamlReader {
   #node(node: Node, depth: number): InputNode {
     if (isAlias(node)) return this.#alias(node);
     const before = this.#size++;
+    const lengthBefore = this.#aliasedLength;
     const result = this.#plain(node, depth);
     const anchor = (node as { anchor?: string }).anchor;
     if (anchor !== undefined)
-      this.#anchors.set(anchor, { node: result, size: this.#size - before });
+      this.#anchors.set(anchor, {
+        node: result,
+        size: this.#size - before,
+        length: result.span.end - result.span.start + this.#aliasedLength - lengthBefore,
+      });
     return result;
   }
 
@@ -243,6 +253,14 @@ class YamlReader {
     this.#size += target.size;
     if (this.#aliased > ALIAS_NODES_MAX) {
       this.#problems.add(span, `aliases add more than ${ALIAS_NODES_MAX} values to this file`);
+      this.#problems.throwIfAny();
+    }
+    this.#aliasedLength += target.length;
+    if (this.#aliasedLength > ALIAS_TEXT_LENGTH_MAX) {
+      this.#problems.add(
+        span,
+        `aliases add more than ${ALIAS_TEXT_LENGTH_MAX} characters to this file`,
+      );
       this.#problems.throwIfAny();
     }
     return target.node;

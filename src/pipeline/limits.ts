@@ -6,8 +6,22 @@ export const PIPELINE_FILE_BYTES_MAX = 16 * 1024 * 1024;
 export const PIPELINE_MODULES_MAX = 100_000;
 /** Entries in `needs`, over all modules together. @limit pipeline */
 export const PIPELINE_NEEDS_MAX = 1_000_000;
-/** Values that YAML aliases may add to a file, so that nested aliases cannot blow it up. */
+/** Values that YAML aliases may add to a file. @limit pipeline */
 export const ALIAS_NODES_MAX = 100_000;
+/** Text that YAML aliases may add to a file. @limit pipeline This is twice the text that a run can hold. */
+export const ALIAS_TEXT_LENGTH_MAX = 64 * 1024 * 1024;
+/** Files of reusable pipelines that one pipeline uses, directly or through others. @limit pipeline */
+export const PART_FILES_MAX = 2_000;
+/** Steps to expand one pipeline: its matrices, reusable pipelines and the expressions that are evaluated at submission. @limit pipeline */
+export const PIPELINE_STEPS_MAX = 100_000_000;
+/** A value that an expression builds. For a module's variables, twice the size of its parameters and of its dependencies' outputs is added. @limit pipeline */
+export const EXPRESSION_VALUE_LENGTH_MAX = 4 * 1024 * 1024;
+/** Steps to evaluate one expression, or all variables of a module. For variables, one step per character of parameters and outputs is added. @limit pipeline */
+export const EXPRESSION_STEPS_MAX = 1_500_000;
+/** Steps to evaluate one `if` for all items of its module. @limit pipeline */
+export const CONDITION_STEPS_MAX = 200_000_000;
+/** Nesting of the JSON that `fromJSON` reads. @limit pipeline */
+export const FROM_JSON_DEPTH_MAX = 256;
 /** Nesting of maps and lists; the format itself needs 6. */
 export const NESTING_MAX = 64;
 /** The name of a pipeline or a module. @limit pipeline */

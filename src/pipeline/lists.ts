@@ -18,6 +18,7 @@ import type { Params, Pipeline, PipelineForeach } from './model.ts';
 import { isFileType } from './param-files.ts';
 import { quote } from './problems.ts';
 import { readsAny } from './stand-ins.ts';
+import { chargeMatrix } from './work-limit.ts';
 
 export interface GivenParams {
   readonly params: Params;
@@ -42,8 +43,8 @@ export function combinations(
     };
     const made =
       typeof matrix === 'string'
-        ? combinationsOfValue(parsed(matrix), FOREACH_ITEMS_MAX)
-        : combinationsOf(matrix, evaluate, FOREACH_ITEMS_MAX);
+        ? combinationsOfValue(parsed(matrix), FOREACH_ITEMS_MAX, chargeMatrix)
+        : combinationsOf(matrix, evaluate, FOREACH_ITEMS_MAX, chargeMatrix);
     for (const doubt of strayExcludes(matrix, parsed))
       onDoubt?.(`module ${quote(module)}: the matrix that the parameters make: ${doubt}`);
     return notedList(made);

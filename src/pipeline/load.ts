@@ -6,14 +6,16 @@ import { isDefinedPipeline, type DefinedPipeline } from './builder.ts';
 import { checkPipeline, type Source } from './check.ts';
 import { decodeText } from './decode-text.ts';
 import { readText, readValue, type InputEntry, type InputNode } from './input.ts';
-import { PIPELINE_FILE_BYTES_MAX } from './limits.ts';
+import { PART_FILES_MAX, PIPELINE_FILE_BYTES_MAX } from './limits.ts';
 import { importPipelineScript } from './load-script.ts';
 import type { Params, Pipeline } from './model.ts';
 import { NOWHERE, Problems } from './problems.ts';
 import { resolveParams } from './params.ts';
 import type { CommonSource } from './check-source.ts';
 import { loadEnvFiles } from './env-files.ts';
-import { loadParts } from './parts.ts';
+import { checkModuleCount } from './count-modules.ts';
+import { isFile, loadParts } from './parts.ts';
+import { WorkLimit } from './work-limit.ts';
 
 export interface PipelineText {
   /** YAML or JSON. */
@@ -76,19 +78,18 @@ export function withParts(
   standIns: Params = {},
   onDoubt?: (doubt: string) => void,
 ): Pipeline {
-  if (pipeline.settle === undefined) return pipeline;
+  const { settle } = pipeline;
+  if (settle === undefined) return pipeline;
   const params = resolveParams(pipeline, given);
-  return pipeline.settle({ params, standIns, left: {}, isOnlySeen: false, onDoubt });
+  return new WorkLimit().run(pipeline.origin.file, () =>
+    settle({ params, standIns, left: {}, isOnlySeen: false, onDoubt }),
+  );
 }
 
 interface Place {
   readonly file: string;
   readonly directory: string | null;
   readonly hasFiles?: boolean;
-  /** Set for a pipeline that another one uses as a part. */
-  readonly common?: CommonSource;
-  /** Absolute paths of the files that led here. @default this one */
-  readonly within?: readonly string[];
 }
 
 async function loadFile(name: string): Promise<Pipeline> {
@@ -141,8 +142,13 @@ function refuse(file: string, message: string): never {
   throw new Error(message);
 }
 
-async function fromText(text: string, place: Place): Promise<Pipeline> {
-  const { file } = place;
+interface Parsed {
+  readonly root: InputNode | undefined;
+  readonly text: string;
+  readonly problems: Problems;
+}
+
+function parse(text: string, file: string): Parsed {
   if (text.length > PIPELINE_FILE_BYTES_MAX)
     refuse(file, `the text is over ${PIPELINE_FILE_BYTES_MAX} characters`);
   const problems = new Problems(file, text);
@@ -151,34 +157,99 @@ async function fromText(text: string, place: Place): Promise<Pipeline> {
     if (read === undefined) problems.throwIfAny();
     return read;
   });
-  return checked(root, { ...place, text, defaultName: nameOf(file) }, problems);
+  return { root, text, problems };
 }
 
-/** With the pipelines that it uses as parts. */
+async function fromText(text: string, place: Place): Promise<Pipeline> {
+  const { root, problems } = parse(text, place.file);
+  return checked(root, { ...place, text, defaultName: nameOf(place.file) }, problems);
+}
+
+/** Counts the modules that the pipeline would have, and only then loads it with its reusable pipelines. */
 async function checked(
   root: InputNode | undefined,
-  { within, ...source }: Source & Pick<Place, 'within'>,
+  source: Source,
   problems: Problems,
 ): Promise<Pipeline> {
-  const { file, directory } = source;
-  const place = { directory, within: within ?? [path.resolve(file)], common: source.common };
-  const parts = await loadParts(root, place, loadPart, problems);
-  const envFiles = await loadEnvFiles(root, directory, problems);
-  return guarded(file, () => checkPipeline(root, { ...source, parts, envFiles }, problems));
+  const loader = new Loader(source.file);
+  await checkModuleCount(root, source.directory, (file) => loader.rootOf(file), problems);
+  return loader.check(root, source, [path.resolve(source.file)], problems);
 }
 
-async function loadPart(
-  file: string,
-  within: readonly string[],
-  common: CommonSource,
-): Promise<Pipeline> {
-  const shown = path.relative('', file);
-  return fromText(await readPipelineText(shown), {
-    file: shown,
-    directory: path.dirname(file),
-    common,
-    within,
-  });
+/** Loads one pipeline. Each reusable pipeline is read and checked once, however many paths lead to it. */
+class Loader {
+  readonly #file: string;
+  readonly #limit = new WorkLimit();
+  readonly #parsed = new Map<string, Promise<Parsed>>();
+  readonly #loaded = new Map<string, Pipeline>();
+
+  constructor(file: string) {
+    this.#file = file;
+  }
+
+  /** Resolves to undefined for a file that cannot be parsed. `check` reports that. */
+  async rootOf(file: string): Promise<InputNode | undefined> {
+    if (!(await isFile(file))) return undefined;
+    return this.#parse(file).then(
+      ({ root }) => root,
+      () => undefined,
+    );
+  }
+
+  /** @param within lists the absolute paths of the files that led here, this one last. */
+  async check(
+    root: InputNode | undefined,
+    source: Source,
+    within: readonly string[],
+    problems: Problems,
+  ): Promise<Pipeline> {
+    const { file, directory, common } = source;
+    const parts = await loadParts(
+      root,
+      { directory, within, common },
+      (...part) => this.#loadPart(...part),
+      problems,
+    );
+    const envFiles = await loadEnvFiles(root, directory, problems);
+    return guarded(file, () =>
+      this.#limit.run(file, () => checkPipeline(root, { ...source, parts, envFiles }, problems)),
+    );
+  }
+
+  async #loadPart(
+    file: string,
+    within: readonly string[],
+    common: CommonSource,
+  ): Promise<Pipeline> {
+    const known = this.#loaded.get(file);
+    if (known !== undefined) return known;
+    const { root, text, problems } = await this.#parse(file);
+    const shown = path.relative('', file);
+    const source = {
+      file: shown,
+      directory: path.dirname(file),
+      common,
+      text,
+      defaultName: nameOf(shown),
+    };
+    const pipeline = await this.check(root, source, within, problems);
+    this.#loaded.set(file, pipeline);
+    return pipeline;
+  }
+
+  #parse(file: string): Promise<Parsed> {
+    let parsed = this.#parsed.get(file);
+    if (parsed !== undefined) return parsed;
+    if (this.#parsed.size >= PART_FILES_MAX)
+      refuse(
+        this.#file,
+        `the pipeline uses more than ${PART_FILES_MAX} files of reusable pipelines`,
+      );
+    const shown = path.relative('', file);
+    parsed = readPipelineText(shown).then((text) => parse(text, shown));
+    this.#parsed.set(file, parsed);
+    return parsed;
+  }
 }
 
 async function fromDefinition(

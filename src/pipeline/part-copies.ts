@@ -10,7 +10,7 @@ import { isSkeinError } from '../errors.ts';
 import { faultOf, type PartDraft } from './check-part.ts';
 import { hasExpression } from './expression-syntax.ts';
 import { evaluateEnv } from './expressions.ts';
-import { NAME_LENGTH_MAX } from './limits.ts';
+import { NAME_LENGTH_MAX, PIPELINE_MODULES_MAX } from './limits.ts';
 import { combinations, sourceOfParams, type GivenParams } from './lists.ts';
 import type { Pipeline, PipelineForeach, PipelineModule } from './model.ts';
 import { isFileType } from './param-files.ts';
@@ -18,6 +18,7 @@ import { resolveParams } from './params.ts';
 import { quote, type Problems, type Span } from './problems.ts';
 import { asTemplate, literal, namesOf, renamed, renamedTemplate, type Rename } from './renaming.ts';
 import { readsAny, standInsFor } from './stand-ins.ts';
+import { chargePipeline, PipelineTooLarge } from './work-limit.ts';
 
 export interface UsedPart extends PartDraft {
   readonly span: Span;
@@ -55,16 +56,45 @@ export function dependsOnParams({ foreach }: PipelineModule, { pipeline }: PartD
   return type === 'expression' || type === 'matrix' || pipeline.settle !== undefined;
 }
 
+/** The cost of one copy, or of one module or parameter in it, without its text. */
+export const STEPS_PER_COPY = 100;
+
+export function chargeParts(steps: number): void {
+  chargePipeline(steps, 'expanding its reusable pipelines');
+}
+
+/** Adds up the modules of a pipeline as the copies are chosen, before any of their modules is created. */
+export class ModuleCount {
+  #count = 0;
+
+  /** @throws PipelineTooLarge */
+  add(modules: number): void {
+    this.#count += modules;
+    if (this.#count > PIPELINE_MODULES_MAX)
+      throw new PipelineTooLarge(
+        `with its reusable pipelines the pipeline would have at least ${this.#count} modules; the limit is ${PIPELINE_MODULES_MAX}`,
+      );
+  }
+}
+
 /** One, or one for each item. Adds a problem where the items are not known. */
 export function copiesOf(
   module: PipelineModule,
   part: UsedPart,
   whole: Pipeline,
   known: KnownParams,
+  count: ModuleCount,
   problems: Problems,
 ): readonly PartCopy[] {
   const { name, condition, foreach } = module;
-  const settled = (copy: PartCopy): PartCopy => withOwnParams(copy, known, problems);
+  // Copies that get the same values share one expansion.
+  const expansions = new Map<string, Pipeline>();
+  const settled = (copy: PartCopy): PartCopy => {
+    chargeParts(STEPS_PER_COPY * (1 + Object.keys(part.pipeline.params).length));
+    const own = withOwnParams(copy, known, expansions, problems);
+    count.add(own.pipeline.modules.length);
+    return own;
+  };
   if (foreach === null) return [settled({ ...part, of: name, name, condition })];
   const items = itemsOf(name, foreach, part, whole, known, problems);
   const names = namesOfCopies(name, part.pipeline, items);
@@ -208,7 +238,12 @@ function settledText(template: string): string {
 }
 
 /** The pipeline that is used, where its own modules depend on what it is given. */
-function withOwnParams(copy: PartCopy, known: KnownParams, problems: Problems): PartCopy {
+function withOwnParams(
+  copy: PartCopy,
+  known: KnownParams,
+  expansions: Map<string, Pipeline>,
+  problems: Problems,
+): PartCopy {
   const { pipeline, given, span, name } = copy;
   if (pipeline.settle === undefined) return copy;
   const values: Record<string, Json> = {};
@@ -228,10 +263,10 @@ function withOwnParams(copy: PartCopy, known: KnownParams, problems: Problems): 
   }
   try {
     const params = resolveParams(pipeline, { ...open, ...values });
-    return {
-      ...copy,
-      pipeline: pipeline.settle({ ...known, params, standIns, left }),
-    };
+    const key = JSON.stringify([params, standIns, left]);
+    const expanded = expansions.get(key) ?? pipeline.settle({ ...known, params, standIns, left });
+    expansions.set(key, expanded);
+    return { ...copy, pipeline: expanded };
   } catch (error) {
     if (!isSkeinError(error)) throw error;
     if (!known.isOnlySeen) problems.add(span, `module ${quote(name)}: ${error.message}`);

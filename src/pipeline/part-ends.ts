@@ -1,11 +1,15 @@
 /** What others see of a part whose modules stand in place of one: how it has ended, what it gives, what comes last in it. */
 import type { PipelineModule } from './model.ts';
-import type { PartCopy } from './part-copies.ts';
+import { chargeParts, type PartCopy } from './part-copies.ts';
 import type { PartCondition } from './part-conditions.ts';
 import { literal } from './renaming.ts';
 
 /** An `if` has room for some forty names. One name for all of a part is known from level 3 on. */
 const NAMED_LENGTH_MAX = 3_000;
+/** The cost of writing the name of one module into an expression. */
+const STEPS_PER_NAME = 10;
+
+const modulesByName = new WeakMap<readonly PipelineModule[], ReadonlyMap<string, PipelineModule>>();
 
 /** The last modules of a part: when they have ended all of it has. */
 export function lastOf({ name, pipeline: { modules } }: PartCopy): string[] {
@@ -18,6 +22,7 @@ export function resultOf(copies: readonly PartCopy[]): string {
   const results = copies.flatMap(({ name, pipeline }) =>
     pipeline.modules.map((module) => `needs[${literal(`${name}/${module.name}`)}].result`),
   );
+  chargeParts(STEPS_PER_NAME * results.length);
   const all = `format(${literal(results.map((_, at) => `{${at}}`).join(' '))}, ${results.join(', ')})`;
   const words = ['failure', 'cancelled', 'success'];
   const written = `case(${words.map((word) => `contains(${all}, '${word}'), '${word}'`).join(', ')}, 'skipped')`;
@@ -41,9 +46,14 @@ export function beforeOf(
   modules: readonly PipelineModule[],
 ): Pick<PartCondition, 'innerBefore' | 'innerFirst'> {
   if (condition === null) return { innerBefore: [], innerFirst: [] };
-  const byName = new Map(modules.map((each) => [each.name, each]));
+  const byName = modulesByName.get(modules) ?? new Map(modules.map((each) => [each.name, each]));
+  modulesByName.set(modules, byName);
   const before = new Set(needs);
-  for (const name of before) for (const need of byName.get(name)!.needs) before.add(need);
+  for (const name of before) {
+    const earlier = byName.get(name)!.needs;
+    chargeParts(1 + earlier.length);
+    for (const need of earlier) before.add(need);
+  }
   const placed = (name: string): string => `${part}/${name}`;
   return {
     innerBefore: Array.from(before, placed),

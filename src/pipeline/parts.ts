@@ -63,20 +63,28 @@ export function modulesIn(root: InputMap): readonly InputNode[] {
   return modules?.kind === 'list' ? modules.items : [];
 }
 
-function isFile(file: string): Promise<boolean> {
+export function isFile(file: string): Promise<boolean> {
   return stat(file).then(
     (found) => found.isFile(),
     () => false,
   );
 }
 
-function partsIn(root: InputMap): { readonly text: string; readonly span: Span }[] {
-  return modulesIn(root).flatMap((module) => {
-    const uses = module.kind === 'map' ? entryOf(module, 'uses') : undefined;
-    return uses?.kind === 'scalar' && typeof uses.value === 'string' && isPart(uses.value)
-      ? [{ text: uses.value, span: uses.span }]
-      : [];
-  });
+function partsIn(root: InputMap): PartUse[] {
+  return modulesIn(root).flatMap((module) => partUsedBy(module) ?? []);
+}
+
+interface PartUse {
+  readonly text: string;
+  readonly span: Span;
+}
+
+/** The path of the reusable pipeline that an unchecked module names, if any. */
+export function partUsedBy(module: InputNode): PartUse | undefined {
+  const uses = module.kind === 'map' ? entryOf(module, 'uses') : undefined;
+  return uses?.kind === 'scalar' && typeof uses.value === 'string' && isPart(uses.value)
+    ? { text: uses.value, span: uses.span }
+    : undefined;
 }
 
 export function entryOf(map: InputMap, key: string): InputNode | undefined {

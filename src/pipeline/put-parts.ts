@@ -4,12 +4,14 @@
  * modules like all others.
  */
 import path from 'node:path';
+import { NEEDS_PER_RUN_MAX } from '../core/cell/limits.ts';
 import { ordinaryRun } from '../core/cell/policy.ts';
 import { isAsWritten } from '../core/lib/written.ts';
+import { isSkeinError } from '../errors.ts';
 import { isOneName } from './check-outputs.ts';
 import type { Matrix, MatrixList } from '../core/lib/matrix.ts';
 import { expressionSource } from './check-foreach.ts';
-import { hasExpression } from './expression-syntax.ts';
+import { ExpressionProblem, hasExpression } from './expression-syntax.ts';
 import type {
   ParamSpec,
   Pipeline,
@@ -19,13 +21,16 @@ import type {
   RunAction,
 } from './model.ts';
 import { renamedNode } from './item-requires.ts';
-import { NAME_LENGTH_MAX, PIPELINE_MODULES_MAX } from './limits.ts';
+import { NAME_LENGTH_MAX } from './limits.ts';
 import { isFileType } from './param-files.ts';
 import { NOWHERE, Problems, quote } from './problems.ts';
 import { rewrittenModule } from './rewrite-module.ts';
 import { conditionInPart } from './part-conditions.ts';
 import {
+  chargeParts,
   copiesOf,
+  ModuleCount,
+  STEPS_PER_COPY,
   dependsOnParams,
   seenParams,
   type KnownParams,
@@ -50,6 +55,7 @@ import {
   type Name,
   type Rename,
 } from './renaming.ts';
+import { PipelineTooLarge } from './work-limit.ts';
 
 /** The package reads no more, and some text may stand around it. */
 const EXPRESSION_LENGTH_MAX = 18_000;
@@ -80,15 +86,35 @@ export function putParts(
     const part = parts.get(module.name);
     return part !== undefined && dependsOnParams(module, part);
   });
-  const whole = new Assembly(pipeline, parts, seenParams(pipeline), problems).whole();
+  const whole = assemble(pipeline, parts, seenParams(pipeline), problems);
   if (!isOpen) return whole;
   const settle = (known: KnownParams): Pipeline => {
     const found = new Problems(file, text);
-    const settled = new Assembly(pipeline, parts, known, found).whole();
+    const settled = assemble(pipeline, parts, known, found);
     found.throwIfAny();
     return settled;
   };
   return { ...whole, settle };
+}
+
+/** Values of `with` are written into expressions, which can make them too long, too deep or too expensive to evaluate. */
+function assemble(
+  pipeline: Pipeline,
+  parts: ReadonlyMap<string, UsedPart>,
+  known: KnownParams,
+  problems: Problems,
+): Pipeline {
+  try {
+    return new Assembly(pipeline, parts, known, problems).whole();
+  } catch (error) {
+    if (!(error instanceof ExpressionProblem) && !isSkeinError(error, 'MODULE_SPAWN')) throw error;
+    const reason = error.message.replace(/^env \w+: /, '');
+    problems.add(
+      NOWHERE,
+      `the values of \`with\` cannot be passed to the reusable pipelines: ${reason}`,
+    );
+    return pipeline;
+  }
 }
 
 class Assembly {
@@ -99,6 +125,8 @@ class Assembly {
   /** With the file parameters that parts have for themselves. */
   readonly #params: Record<string, ParamSpec>;
   readonly #bound = new Map<string, ReadonlyMap<string, Bound>>();
+  readonly #ends = new Map<string, readonly string[]>();
+  #needsCount = 0;
 
   constructor(
     pipeline: Pipeline,
@@ -107,12 +135,14 @@ class Assembly {
     problems: Problems,
   ) {
     this.#pipeline = pipeline;
+    const count = new ModuleCount();
+    count.add(pipeline.modules.length - parts.size);
     this.#parts = new Map(
       pipeline.modules.flatMap((module) => {
         const part = parts.get(module.name);
         return part === undefined
           ? []
-          : [[module.name, copiesOf(module, part, pipeline, known, problems)] as const];
+          : [[module.name, copiesOf(module, part, pipeline, known, count, problems)] as const];
       }),
     );
     this.#problems = problems;
@@ -136,10 +166,6 @@ class Assembly {
       this.#checkLength(copies[0]!, put);
       return put;
     });
-    if (all.length > PIPELINE_MODULES_MAX)
-      this.#problems.add(NOWHERE, `with its parts the pipeline has ${all.length} modules`, {
-        allowed: `at most ${PIPELINE_MODULES_MAX}`,
-      });
     return {
       ...this.#pipeline,
       params: this.#params,
@@ -196,14 +222,13 @@ class Assembly {
     const { priority } = pipeline.policy;
     const inputs = inner.files.inputs.flatMap((input) => this.#inputsOf(part, input));
     const within = inner.needs.map((need) => `${name}/${need}`);
-    const outerNeeds = user.needs.flatMap((need) => this.#endsOf(need));
     const rewritten = rewrittenModule({ ...inner, env: { ...pipeline.env, ...inner.env } }, rename);
     return this.#withNeeds(
       {
         ...rewritten,
         condition: conditionInPart({
           outer: condition === null ? null : renamed(condition, this.#outside),
-          mayBeLeftOut: outerNeeds.length > 0 || user.together.length > 0,
+          mayBeLeftOut: user.needs.length > 0 || user.together.length > 0,
           inner: rewritten.condition,
           innerNeeds: within,
           ...beforeOf(name, inner, pipeline.modules),
@@ -227,7 +252,7 @@ class Assembly {
         },
         ...(inner.description === undefined && description !== undefined ? { description } : {}),
       },
-      within.length > 0 ? within : outerNeeds,
+      within.length > 0 ? within : user.needs.flatMap((need) => this.#endsOf(need)),
     );
   }
 
@@ -244,7 +269,14 @@ class Assembly {
     const all = [...needs, ...read, ...asked, ...files, ...list].flatMap((name) =>
       name.endsWith('/*') ? this.#allOf(name.slice(0, -2)) : [name],
     );
-    return { ...module, needs: [...new Set(all)] };
+    const unique = [...new Set(all)];
+    chargeParts(STEPS_PER_COPY + Object.keys(module.env).length + all.length + module.after.length);
+    this.#needsCount += Math.max(unique.length, module.after.length);
+    if (this.#needsCount > NEEDS_PER_RUN_MAX)
+      throw new PipelineTooLarge(
+        `with its reusable pipelines the pipeline would have more than ${NEEDS_PER_RUN_MAX} dependencies between its modules`,
+      );
+    return { ...module, needs: unique };
   }
 
   /** Of a part within a part they are among the needs already. */
@@ -257,7 +289,10 @@ class Assembly {
   /** The last modules of a part: when they have ended all of it has. */
   #endsOf(need: string): readonly string[] {
     const copies = this.#parts.get(need) ?? [];
-    return copies.length === 0 ? [need] : copies.flatMap(lastOf);
+    if (copies.length === 0) return [need];
+    const ends = this.#ends.get(need) ?? copies.flatMap(lastOf);
+    this.#ends.set(need, ends);
+    return ends;
   }
 
   /** What modules of the pipeline itself say of its parts. */

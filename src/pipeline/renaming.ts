@@ -8,6 +8,7 @@ import {
   parseTemplate,
   tokensOf,
 } from './expression-syntax.ts';
+import { chargePipeline } from './work-limit.ts';
 
 export interface Renamed {
   readonly text: string;
@@ -25,6 +26,8 @@ export function renamed(text: string, rename: Rename): string {
   for (const { context, path, start, ends } of namesIn(text)) {
     const found = rename(context, path);
     if (found === undefined) continue;
+    // A value that is substituted twice at each level of nesting doubles each time.
+    chargePipeline(found.text.length, 'substituting values into its expressions');
     result += text.slice(copied, start) + found.text;
     copied = ends[found.parts]!;
   }

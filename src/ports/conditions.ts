@@ -2,6 +2,7 @@
 import type { ItemSource } from '../core/cell/foreach.ts';
 import type { NeedEnd } from '../core/cell/need-ends.ts';
 import type { Json } from '../core/cell/types.ts';
+import type { Slice } from '../core/lib/slice.ts';
 
 export interface ConditionContext {
   readonly params: Readonly<Record<string, Json>>;
@@ -19,9 +20,14 @@ export interface ConditionAnswer {
   readonly items: Uint8Array;
 }
 
-/** @param items of the module with `foreach`, made when they are asked for. @throws Error that says what is wrong. */
+/**
+ * Yields whenever the slice is over.
+ * @param items of the module with `foreach`, made when they are asked for.
+ * @throws Error that says what is wrong.
+ */
 export type EvaluateCondition = (
   text: string,
   context: ConditionContext,
   items: () => readonly ItemSource[],
-) => ConditionAnswer;
+  slice: Slice,
+) => Generator<undefined, ConditionAnswer>;

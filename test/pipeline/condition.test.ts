@@ -4,6 +4,7 @@ import test from 'node:test';
 import { CANCELLED, FAILURE, SKIPPED, SUCCESS } from '../../src/core/cell/conditions.ts';
 import { UNDER_ALL } from '../../src/core/cell/limits.ts';
 import { plainSuccess } from '../../src/core/cell/need-ends.ts';
+import { drained } from '../../src/core/lib/slice.ts';
 import { compileCondition, evaluateCondition } from '../../src/pipeline/condition.ts';
 
 test('what reads parameters only is settled for each way in which the needs may end', () => {
@@ -32,7 +33,8 @@ test('what reads needs is left open, and answered with the same bits', () => {
     },
     run: { id: 'r', name: 'x' },
   } as const;
-  const under = (text: string): number => evaluateCondition(text, context, () => []).under;
+  const under = (text: string): number =>
+    drained((slice) => evaluateCondition(text, context, () => [], slice)).under;
   assert.deepEqual(compileCondition('needs.a.outputs.version > 6', {}).under, SUCCESS);
   assert.equal(under('needs.a.outputs.version > 6'), SUCCESS);
   assert.equal(under('needs.a.outputs.version > 7'), 0);
@@ -44,6 +46,17 @@ test('what reads needs is left open, and answered with the same bits', () => {
 test('what reads an item is answered for each', () => {
   const items = [1, 2, 3].map((value) => ({ type: 'value', value }) as const);
   const context = { params: {}, needs: {}, run: { id: '', name: '' } };
-  const answer = evaluateCondition('item != 2 && item.index < 2', context, () => items);
+  const answer = drained((slice) =>
+    evaluateCondition('item != 2 && item.index < 2', context, () => items, slice),
+  );
   assert.deepEqual([answer.under, ...answer.items], [SUCCESS, SUCCESS, 0, 0]);
+});
+
+test('a condition that is cheap for one item has a limit over all items', () => {
+  const items = Array.from({ length: 10_000 }, () => ({ type: 'value', value: 1 }) as const);
+  const context = { params: { v: 'x'.repeat(1_000_000) }, needs: {}, run: { id: '', name: '' } };
+  assert.throws(
+    () => drained((slice) => evaluateCondition('item && params.v', context, () => items, slice)),
+    /for 10000 items exceeds the limit of 200,000,000 steps/,
+  );
 });

@@ -7,6 +7,7 @@ import { moduleTitle } from '../../src/core/cell/item-names.ts';
 import { LEVEL } from '../../src/core/cell/level.ts';
 import type { RunSpec } from '../../src/core/cell/types.ts';
 import { compileRun } from '../../src/pipeline/compile.ts';
+import { drained } from '../../src/core/lib/slice.ts';
 import { evaluateCondition } from '../../src/pipeline/condition.ts';
 import { evaluateEnv } from '../../src/pipeline/expressions.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
@@ -79,10 +80,13 @@ test('several keep their order and their index in the whole list', async () => {
     }),
   );
   assert.deepEqual(printed, ['linux 1 1 0\n', 'darwin 2 2 0\n']);
-  const { items } = evaluateCondition(
-    condition!.text,
-    { params: {}, needs: {}, run: { id: '', name: '' } },
-    () => values.map((value) => ({ type: 'value', value })),
+  const { items } = drained((slice) =>
+    evaluateCondition(
+      condition!.text,
+      { params: {}, needs: {}, run: { id: '', name: '' } },
+      () => values.map((value) => ({ type: 'value', value })),
+      slice,
+    ),
   );
   assert.deepEqual(
     Array.from(items, (under) => under !== 0),

@@ -17,6 +17,9 @@ export class MatrixProblem extends Error {}
 
 type Fields = ReadonlyMap<string, Noted>;
 
+/** Is told how many fields are about to be created and compared, and may throw to prevent that. */
+type OnWork = (fields: number, comparisons: number) => void;
+
 /**
  * @param evaluate gives the value of an expression.
  * @throws MatrixProblem in words that go on from "the matrix"
@@ -25,6 +28,7 @@ export function combinationsOf(
   { dimensions, include, exclude }: Matrix,
   evaluate: (text: string) => Noted,
   combinationsMax: number,
+  onWork?: OnWork,
 ): Noted[] {
   const names = new Set(dimensions.map(([name]) => name));
   const lists = dimensions.map(([name, list]) => [name, listOf(list, name, evaluate)] as const);
@@ -34,20 +38,26 @@ export function combinationsOf(
   );
   if (count > combinationsMax)
     throw new MatrixProblem(`has ${count} combinations, at most ${combinationsMax} are allowed`);
-  const left = listOf(exclude, 'exclude', evaluate).map((each) => fieldsOf(each, 'exclude'));
-  const made: Map<string, Noted>[] = (count === 0 ? [] : product(lists)).filter(
+  const left = listOf(exclude, 'exclude', evaluate).map((each) => [...fieldsOf(each, 'exclude')]);
+  const isSame = sameValueTest();
+  // The count is NaN if an empty list follows more combinations than a number can hold.
+  const size = count || 0;
+  onWork?.(size * lists.length, size * left.reduce((sum, away) => sum + away.length, 0));
+  const made = product(lists, size).filter(
     (fields) =>
-      !left.some((away) => [...away].every(([name, value]) => isSame(fields.get(name), value))),
+      !left.some((away) => away.every(([name, value]) => isSame(fields.get(name), value))),
   );
   const more: Fields[] = [];
   for (const each of listOf(include, 'include', evaluate)) {
-    const added = fieldsOf(each, 'include');
+    const added = [...fieldsOf(each, 'include')];
+    onWork?.(0, made.length * (1 + added.length));
     // It joins each combination whose own values it leaves as they are, and is one itself where there is none.
     const joined = made.filter((fields) =>
-      [...added].every(([name, value]) => !names.has(name) || isSame(fields.get(name), value)),
+      added.every(([name, value]) => !names.has(name) || isSame(fields.get(name), value)),
     );
+    onWork?.(joined.length * added.length, 0);
     for (const fields of joined) for (const [name, value] of added) fields.set(name, value);
-    if (joined.length === 0) more.push(added);
+    if (joined.length === 0) more.push(new Map(added));
   }
   if (made.length + more.length > combinationsMax)
     throw new MatrixProblem(
@@ -60,7 +70,11 @@ export function combinationsOf(
  * Of a matrix that is one value, as a program makes it: a map of lists, or the list of all combinations.
  * @throws MatrixProblem
  */
-export function combinationsOfValue(given: Noted, combinationsMax: number): Noted[] {
+export function combinationsOfValue(
+  given: Noted,
+  combinationsMax: number,
+  onWork?: OnWork,
+): Noted[] {
   const { value } = given;
   if (typeof value !== 'object' || value === null)
     throw new MatrixProblem('is neither a map of lists nor a list of combinations');
@@ -71,19 +85,39 @@ export function combinationsOfValue(given: Noted, combinationsMax: number): Note
     include: written.get('include') ?? [],
     exclude: written.get('exclude') ?? [],
   };
-  return combinationsOf(matrix, () => ({ value: null }), combinationsMax);
+  return combinationsOf(matrix, () => ({ value: null }), combinationsMax, onWork);
 }
 
-function product(lists: readonly (readonly [string, readonly Noted[]])[]): Map<string, Noted>[] {
-  return lists.reduce<Map<string, Noted>[]>(
-    (before, [name, values]) =>
-      before.flatMap((fields) => values.map((value) => new Map(fields).set(name, value))),
-    [new Map()],
-  );
+/** The last list varies fastest. */
+function product(
+  lists: readonly (readonly [string, readonly Noted[]])[],
+  count: number,
+): Map<string, Noted>[] {
+  return Array.from({ length: count }, (_, position) => {
+    const fields = new Map<string, Noted>();
+    let stride = count;
+    for (const [name, values] of lists) {
+      stride /= values.length;
+      fields.set(name, values[Math.floor(position / stride) % values.length]!);
+    }
+    return fields;
+  });
 }
 
-function isSame(one: Noted | undefined, other: Noted): boolean {
-  return one !== undefined && jsonText(one.value) === jsonText(other.value);
+/** Each value is compared with many others, so the test serialises it only once. */
+function sameValueTest(): (one: Noted | undefined, other: Noted) => boolean {
+  const byText = new Map<string, number>();
+  const byValue = new Map<Noted, number>();
+  const idOf = (noted: Noted): number => {
+    let id = byValue.get(noted);
+    if (id !== undefined) return id;
+    const text = jsonText(noted.value);
+    id = byText.get(text) ?? byText.size;
+    byText.set(text, id);
+    byValue.set(noted, id);
+    return id;
+  };
+  return (one, other) => one !== undefined && idOf(one) === idOf(other);
 }
 
 function listOf(

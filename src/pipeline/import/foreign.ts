@@ -2,6 +2,7 @@
 import { SkeinError } from '../../errors.ts';
 import type { InputNode } from '../input.ts';
 import { PIPELINE_FILE_BYTES_MAX } from '../limits.ts';
+import { WorkLimit } from '../work-limit.ts';
 import { isArgo, readArgo } from './argo/argo.ts';
 import type { Draft } from './draft.ts';
 import { isGithubWorkflow, readGithubWorkflow } from './github/workflow.ts';
@@ -66,7 +67,7 @@ export function importPipeline(text: string, file: string, readBeside: ReadBesid
     }
     return { name, hasSource: found.get(beside)?.yaml.includes('\nsource: ') === true };
   };
-  const first = importOne(text, file, readBeside, readPart);
+  const first = new WorkLimit().run(file, () => importOne(text, file, readBeside, readPart));
   return [first, ...[...found.values()].filter((part) => part !== undefined)];
 }
 

@@ -2,7 +2,9 @@
 import { isSkeinError } from '../../errors.ts';
 import { readText, type InputEntry, type InputNode } from '../input.ts';
 import { PIPELINE_FILE_BYTES_MAX } from '../limits.ts';
-import { Problems, type Span } from '../problems.ts';
+import { Problems, quote, type Span } from '../problems.ts';
+import { chargePipeline } from '../work-limit.ts';
+import { STEPS_PER_INCLUDE } from './limits.ts';
 import { documentsOf, withIndentedQuotes, withoutReferences } from './yaml-of-others.ts';
 
 /** Text of a file by its path in the repository, undefined where there is none. */
@@ -33,6 +35,7 @@ export class Sources {
     const text = this.#readBeside(file);
     if (text === undefined) return 'is not there';
     const changed = change(text);
+    chargePipeline(STEPS_PER_INCLUDE + changed.length, `including ${quote(file)}`);
     const key = `${file}\n${changed}`;
     const known = this.#known.get(key);
     if (known !== undefined) return known;

@@ -1,4 +1,7 @@
-/** Evaluates the conditions that a module waits for, while this node leads, and proposes the answers. */
+/**
+ * Evaluates the conditions that modules wait for, while this node leads, and proposes the answers. The work is done in slices,
+ * so that heartbeats continue however many conditions there are, and runs take turns, so that none delays the others for long.
+ */
 import { specOf } from '../../core/cell/accessors.ts';
 import { itemsAhead, valuesOfNeed } from '../../core/cell/foreach.ts';
 import { inputsHashOfModule } from '../../core/cell/inputs.ts';
@@ -10,70 +13,146 @@ import { declaredParams } from '../../core/cell/source.ts';
 import { moduleAt, type CellState, type ModuleRecord } from '../../core/cell/state.ts';
 import type { CellEvent, Decision } from '../../core/cell/types.ts';
 import { isAsked } from '../../core/cell/waves.ts';
-import type { EvaluateCondition } from '../../ports/conditions.ts';
+import type { RunNumber } from '../../core/lib/ids.ts';
+import { Slice } from '../../core/lib/slice.ts';
+import type { Timer } from '../../ports/clock.ts';
+import type { ConditionContext, EvaluateCondition } from '../../ports/conditions.ts';
+import type { NodeContext } from '../context.ts';
+import { stepsPerTurn } from '../turns.ts';
 
 /** Answers in one log entry: one may have 10,000 bytes for its items. */
 const DECISIONS_PER_ENTRY = 16;
+/** The cost of collecting the result of one needed module. */
+const STEPS_PER_NEED = 10;
+
+export interface ConditionsInit {
+  readonly context: NodeContext;
+  readonly evaluate: EvaluateCondition;
+  readonly state: () => CellState;
+  readonly propose: (items: readonly Decision[]) => void;
+}
+
+interface Evaluation {
+  readonly module: ModuleRecord;
+  readonly work: Generator<undefined, Decision>;
+}
 
 export class Conditions {
-  readonly #evaluate: EvaluateCondition;
-  readonly #propose: (items: readonly Decision[]) => void;
+  readonly #init: ConditionsInit;
+  /** The pending modules of each run by index, with their evaluation once it has started. The first run has the next turn. */
+  readonly #pending = new Map<RunNumber, Map<number, Evaluation | undefined>>();
+  /** Only the timer refills it, so all log entries that are applied in one turn share one slice. */
+  readonly #slice: Slice;
+  #timer: Timer | undefined;
 
-  constructor(evaluate: EvaluateCondition, propose: (items: readonly Decision[]) => void) {
-    this.#evaluate = evaluate;
-    this.#propose = propose;
+  constructor(init: ConditionsInit) {
+    this.#init = init;
+    this.#slice = new Slice(stepsPerTurn(init.context));
   }
 
-  /** Whoever led before may not have got to them. */
-  rebuild(state: CellState): void {
-    for (const { flow, modules } of state.runs.values())
-      if (flow !== null) this.#answer(state, modules.filter(isAsked));
+  /** The previous leader may have left conditions unanswered. */
+  rebuild(): void {
+    for (const { flow, modules } of this.#init.state().runs.values())
+      if (flow !== null) for (const module of modules.filter(isAsked)) this.#add(module);
+    this.#work();
   }
 
-  onEvents(state: CellState, events: readonly CellEvent[]): void {
-    const asked = new Set<ModuleRecord>();
+  onEvents(events: readonly CellEvent[]): void {
     for (const event of events) {
       if (event.type !== 'module' || event.phase !== 'waiting') continue;
-      const module = moduleAt(state, event.run, event.module);
-      if (module !== undefined && isAsked(module)) asked.add(module);
+      const module = moduleAt(this.#init.state(), event.run, event.module);
+      if (module !== undefined && isAsked(module)) this.#add(module);
     }
-    if (asked.size > 0) this.#answer(state, [...asked]);
+    if (this.#pending.size > 0) this.#work();
   }
 
-  #answer(state: CellState, modules: readonly ModuleRecord[]): void {
-    const decisions = modules.map((module) => this.#decide(state, module));
+  stop(): void {
+    this.#timer?.cancel();
+    this.#pending.clear();
+  }
+
+  /** An evaluation in progress starts again, because the module's dependencies may have changed. */
+  #add({ run, index }: ModuleRecord): void {
+    const modules = this.#pending.get(run.number) ?? new Map<number, Evaluation | undefined>();
+    this.#pending.set(run.number, modules.set(index, undefined));
+  }
+
+  #work(): void {
+    const decisions: Decision[] = [];
+    for (const [run, modules] of this.#pending) {
+      if (this.#slice.over) break;
+      this.#advance(run, modules, decisions);
+      this.#pending.delete(run);
+      if (modules.size > 0) this.#pending.set(run, modules);
+    }
     for (let from = 0; from < decisions.length; from += DECISIONS_PER_ENTRY)
-      this.#propose(decisions.slice(from, from + DECISIONS_PER_ENTRY));
+      this.#init.propose(decisions.slice(from, from + DECISIONS_PER_ENTRY));
+    if (this.#pending.size === 0) return;
+    this.#timer ??= this.#init.context.after(0, () => {
+      this.#timer = undefined;
+      this.#slice.refill(stepsPerTurn(this.#init.context));
+      this.#work();
+    });
   }
 
-  #decide(state: CellState, module: ModuleRecord): Decision {
+  /** Evaluates the pending conditions of one run until none is left or the slice is over. */
+  #advance(
+    run: RunNumber,
+    modules: Map<number, Evaluation | undefined>,
+    decisions: Decision[],
+  ): void {
+    for (const [index, started] of modules) {
+      if (this.#slice.over) return;
+      // The run may have been cancelled or replaced since the last turn.
+      const module = moduleAt(this.#init.state(), run, index);
+      if (module !== undefined && isAsked(module)) {
+        const evaluation =
+          started?.module === module ? started : { module, work: this.#decide(module) };
+        const next = evaluation.work.next();
+        if (next.done !== true) return void modules.set(index, evaluation);
+        decisions.push(next.value);
+      }
+      modules.delete(index);
+    }
+  }
+
+  *#decide(module: ModuleRecord): Generator<undefined, Decision> {
     const { run, index } = module;
     const decision = {
       run: run.number,
       module: index,
-      inputsHash: inputsHashOfModule(state, module),
+      inputsHash: inputsHashOfModule(this.#init.state(), module),
       problem: '',
     };
-    const { needs, condition, foreach } = specOf(module);
-    const context = {
-      params: declaredParams(seenParams(run.spec, index)),
-      needs: Object.fromEntries(
-        needs.map((need) => [
-          run.spec.modules[need]!.name,
-          { outputs: valuesOfNeed(run, need), ...needEnd(run, need) },
-        ]),
-      ),
-      run: { id: run.runId, name: run.spec.name },
-    };
+    const { condition, foreach } = specOf(module);
+    const context = yield* this.#contextOf(module);
+    const items = (): ReturnType<typeof itemsAhead> =>
+      foreach === undefined ? [] : itemsAhead(run, foreach);
     try {
-      const answer = this.#evaluate(condition!.text, context, () =>
-        foreach === undefined ? [] : itemsAhead(run, foreach),
-      );
-      return { ...decision, ...answer };
+      return {
+        ...decision,
+        ...(yield* this.#init.evaluate(condition!.text, context, items, this.#slice)),
+      };
     } catch (error) {
       const message = error instanceof Error ? error.message : String(error);
       const problem = clip(`\`if\`: ${message}`, ERROR_MESSAGE_LENGTH_MAX);
       return { ...decision, under: 0, items: new Uint8Array(0), problem };
     }
+  }
+
+  *#contextOf(module: ModuleRecord): Generator<undefined, ConditionContext> {
+    const { run, index } = module;
+    const needs: [string, ConditionContext['needs'][string]][] = [];
+    for (const need of specOf(module).needs) {
+      const { name } = run.spec.modules[need]!;
+      needs.push([name, { outputs: valuesOfNeed(run, need), ...needEnd(run, need) }]);
+      if (this.#slice.spent(STEPS_PER_NEED + (run.expansions.get(need)?.count ?? 0)))
+        yield undefined;
+    }
+    return {
+      params: declaredParams(seenParams(run.spec, index)),
+      needs: Object.fromEntries(needs),
+      run: { id: run.runId, name: run.spec.name },
+    };
   }
 }

@@ -113,9 +113,12 @@ export class Leader {
     this.#reuse = new Reuse((claims) =>
       replica.propose({ type: 'reuse', now: replica.stamp(), claims }),
     );
-    this.#conditions = new Conditions(context.ports.evaluateCondition ?? notEvaluated, (items) =>
-      replica.propose({ type: 'decide', now: replica.stamp(), items }),
-    );
+    this.#conditions = new Conditions({
+      context,
+      evaluate: context.ports.evaluateCondition ?? notEvaluated,
+      state: () => replica.state,
+      propose: (items) => replica.propose({ type: 'decide', now: replica.stamp(), items }),
+    });
     this.#openings = new SessionOpenings({
       context,
       replica,
@@ -128,7 +131,7 @@ export class Leader {
     this.sessions.reset(replica.state, context.now(), (node) => context.isThere(node));
     this.planning.rebuild();
     this.#reuse.rebuild(replica.state);
-    if (!mutant(context.init, 'conditions-left-open')) this.#conditions.rebuild(replica.state);
+    if (!mutant(context.init, 'conditions-left-open')) this.#conditions.rebuild();
     this.#deadlines.rebuild(replica.state, context.now());
     this.#copies.rebuild();
     this.#tickTimer = context.every(
@@ -142,6 +145,7 @@ export class Leader {
     this.planning.stop();
     this.#tickTimer.cancel();
     this.#results.stop();
+    this.#conditions.stop();
     this.#rivals.stop();
     this.#copies.stop();
   }
@@ -164,7 +168,7 @@ export class Leader {
     if (events.length === 0) return;
     for (const event of events) this.#onEvent(event);
     this.#reuse.onEvents(this.#state, events);
-    this.#conditions.onEvents(this.#state, events);
+    this.#conditions.onEvents(events);
     this.planning.onEvents(events);
   }
 

@@ -116,12 +116,12 @@ test('host names', () => {
 
 test('health checks name the data directory only to authenticated clients', async () => {
   const { api, request } = testServer({ token: 'secret' });
-  const advice = 'type: skein log recover /home/ada/skein';
+  const advice = 'type: skein log recover /data/ada';
   api.cluster = { ...api.cluster, advice, node: { ...api.cluster.node, phase: 'damaged' } };
   const url = '/readyz?verbose';
   const anonymous = await request({ url });
   assert.equal(anonymous.statusCode, 503);
-  assert.doesNotMatch(anonymous.payload, /\/home/);
+  assert.doesNotMatch(anonymous.payload, /\/data/);
   const owner = await request({ url, headers: { authorization: 'Bearer secret' } });
-  assert.match(owner.payload, /\/home\/ada/);
+  assert.match(owner.payload, /\/data\/ada/);
 });

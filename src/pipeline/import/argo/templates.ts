@@ -4,6 +4,8 @@ import { PIPELINE_MODULES_MAX } from '../../limits.ts';
 import { quote } from '../../problems.ts';
 import { SkeinError } from '../../../errors.ts';
 import { allOf } from '../all-of.ts';
+import { chargePipeline } from '../../work-limit.ts';
+import { STEPS_PER_EXPANSION } from '../limits.ts';
 import { Draft } from '../draft.ts';
 import { at, has, itemsOf, taken, textAt, textBelow, textsOf, type Plain } from '../node.ts';
 import type { Notes } from '../notes.ts';
@@ -15,6 +17,9 @@ import { leafOf, leftOver, LEFT_OUT, outputsOf } from './leaf.ts';
 import { otherKind } from './other-kinds.ts';
 import { textIn } from './text.ts';
 import { together, type LeftFile, type Task, type Use } from './use.ts';
+
+/** The cost of writing out one dependency of a task. */
+const STEPS_PER_NEED = 50;
 
 export class Templates {
   readonly modules = new Draft();
@@ -57,6 +62,10 @@ export class Templates {
         'PIPELINE_INVALID',
         `The workflow has more than ${PIPELINE_MODULES_MAX} tasks when all templates are written out`,
       );
+    chargePipeline(
+      STEPS_PER_EXPANSION + use.needs.length * STEPS_PER_NEED,
+      'expanding its templates',
+    );
     if (use.within.includes(name) && inline === undefined)
       return this.#leftOut(
         use,

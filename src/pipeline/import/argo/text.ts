@@ -1,6 +1,8 @@
 /** `{{…}}` of Argo as expressions, or as what is known already. */
 import { hasExpression, parseTemplate } from '../../expression-syntax.ts';
 import { literal } from '../../renaming.ts';
+import { chargePipeline } from '../../work-limit.ts';
+import { STEPS_PER_CHARACTER } from '../limits.ts';
 import type { Plain } from '../node.ts';
 import type { Notes } from '../notes.ts';
 import { withinDouble, word } from '../shell-text.ts';
@@ -14,6 +16,7 @@ export function textIn(written: string, use: Use, notes: Notes, item?: Plain): s
       const name = inner.trim().replace(/^=\s*(?=[\w.-]+$)/, '');
       const found =
         item !== undefined && /^item\b/.test(name) ? partOf(item, name) : nameIn(name, use);
+      chargePipeline(STEPS_PER_CHARACTER * (found?.length ?? 0), 'substituting its parameters');
       if (found !== undefined) return found;
       notes.add(
         use.place,

@@ -2,8 +2,10 @@
 import { ExpressionProblem, hasExpression, parseTemplate } from '../../expression-syntax.ts';
 import type { InputEntry, InputNode } from '../../input.ts';
 import { asExpression, literal, renamed, renamedTemplate, type Rename } from '../../renaming.ts';
+import { chargePipeline } from '../../work-limit.ts';
 import { allOf } from '../all-of.ts';
-import { at, entriesOf, has, itemsOf, namedIn, textAt, textOf } from '../node.ts';
+import { STEPS_PER_CHARACTER, STEPS_PER_EXPANSION } from '../limits.ts';
+import { at, entriesOf, has, itemsOf, namedIn, textAt, textBelow, textOf } from '../node.ts';
 import type { Reading } from '../reading.ts';
 import { word } from '../shell-text.ts';
 import { bare } from './expressions.ts';
@@ -43,6 +45,10 @@ class Writer {
 
   steps(steps: readonly InputNode[], prefix: string, depth: number): InputNode[] {
     return steps.flatMap((step, index) => {
+      chargePipeline(
+        STEPS_PER_EXPANSION + STEPS_PER_CHARACTER * textBelow(step).length,
+        'expanding its actions',
+      );
       const path = isOwn(step) ? textAt(step, 'uses')!.replace(/^\.\/|\/$/g, '') : undefined;
       const action = path === undefined || depth > DEPTH_MAX ? undefined : this.#read(path);
       if (action === undefined) return [step];

@@ -2,6 +2,8 @@
 import type { InputEntry, InputMap, InputNode } from '../../input.ts';
 import { quote } from '../../problems.ts';
 import { asTemplate, literal } from '../../renaming.ts';
+import { chargePipeline } from '../../work-limit.ts';
+import { STEPS_PER_CHARACTER, STEPS_PER_EXPANSION } from '../limits.ts';
 import {
   at,
   entriesOf,
@@ -132,7 +134,10 @@ export class GitlabFile {
 
   /** Lists within lists, and `!reference [JOB, KEY]`, which is read as such a list. */
   script(node: InputNode | undefined, depth = 0): string[] {
-    if (node === undefined || depth > SCRIPT_DEPTH_MAX) return [];
+    if (node === undefined) return [];
+    const length = textOf(node)?.length ?? 0;
+    chargePipeline(STEPS_PER_EXPANSION + STEPS_PER_CHARACTER * length, 'expanding its scripts');
+    if (depth > SCRIPT_DEPTH_MAX) return [];
     if (node.kind !== 'list') {
       const text = (textOf(node) ?? '').trimEnd();
       for (const [name] of text.matchAll(/(?<=\$\{?)(?:CI|GITLAB)_\w+/g)) this.used.add(name);

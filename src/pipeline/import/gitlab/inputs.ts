@@ -1,5 +1,7 @@
 /** `$[[ inputs.NAME ]]`: text that is put in before a file is read. */
 import { parseAllDocuments } from 'yaml';
+import { chargePipeline } from '../../work-limit.ts';
+import { STEPS_PER_CHARACTER } from '../limits.ts';
 import type { Plain } from '../node.ts';
 
 interface Header {
@@ -19,6 +21,8 @@ export function withInputs(text: string, given: Readonly<Record<string, Plain>>)
   return text.replaceAll(/\$\[\[\s*inputs\.([\w-]+)[^\]]*\]\]/g, (whole, name: string) => {
     const value = Object.hasOwn(given, name) ? given[name] : inputs[name]?.default;
     if (value === undefined) return whole;
-    return typeof value === 'string' ? value : JSON.stringify(value);
+    const written = typeof value === 'string' ? value : JSON.stringify(value);
+    chargePipeline(STEPS_PER_CHARACTER * written.length, 'substituting its inputs');
+    return written;
   });
 }

@@ -1,4 +1,5 @@
 /** One job of GitLab CI as a module. */
+import { chargeMatrix } from '../../work-limit.ts';
 import type { InputMap } from '../../input.ts';
 import { quote } from '../../problems.ts';
 import { asExpression } from '../../renaming.ts';
@@ -349,10 +350,12 @@ function parallelOf(node: InputMap): { strategy: Plain | undefined; env: Record<
   );
   const combinations = maps.flatMap((each) =>
     each.reduce<Record<string, Plain>[]>(
-      (all, [key, values]) =>
-        all
+      (all, [key, values]) => {
+        chargeMatrix(all.length * values.length, all.length * values.length * each.length);
+        return all
           .flatMap((one) => values.map((value) => ({ ...one, [key]: value })))
-          .slice(0, COMBINATIONS_MAX),
+          .slice(0, COMBINATIONS_MAX);
+      },
       [{}],
     ),
   );

@@ -1,0 +1,66 @@
+/**
+ * Limits the total work of loading, compiling or importing one pipeline. A short file can multiply its own size through
+ * matrices, aliases, expressions and other files, so all of these are charged to one total before they are expanded.
+ *
+ * Work is counted in steps of roughly 50 ns, so the same pipeline is accepted or refused on every machine.
+ */
+import { PIPELINE_STEPS_MAX } from './limits.ts';
+import { NOWHERE, Problems } from './problems.ts';
+
+/** Ends the work on a pipeline at once. Other problems are collected, but collecting these would take too long. */
+export class PipelineTooLarge extends Error {}
+
+/** The limit of the `run` call that is on the stack. The work is synchronous, so no other pipeline can be charged to it. */
+let active: WorkLimit | undefined;
+
+export class WorkLimit {
+  #left = PIPELINE_STEPS_MAX;
+
+  /**
+   * Charges the synchronous `work` to this limit. A nested call stays under the outer limit.
+   * @throws SkeinError PIPELINE_INVALID
+   */
+  run<T>(file: string, work: () => T): T {
+    if (active !== undefined) return work();
+    // oxlint-disable-next-line typescript/no-this-alias -- `chargePipeline` finds the limit through this variable.
+    active = this;
+    try {
+      return work();
+    } catch (error) {
+      if (error instanceof PipelineTooLarge) {
+        const problems = new Problems(file, '');
+        problems.add(NOWHERE, error.message, {
+          hint: 'simplify the pipeline, or split it into several runs',
+        });
+        problems.throwIfAny();
+      }
+      throw error;
+    } finally {
+      active = undefined;
+    }
+  }
+
+  charge(steps: number, activity: string): void {
+    this.#left -= steps;
+    if (this.#left < 0)
+      throw new PipelineTooLarge(
+        `the pipeline exceeds the limit of ${PIPELINE_STEPS_MAX.toLocaleString('en')} steps while ${activity}`,
+      );
+  }
+}
+
+/**
+ * Charges the pipeline that is being processed, if there is one.
+ * @param activity follows "while" in the error message.
+ * @throws PipelineTooLarge
+ */
+export function chargePipeline(steps: number, activity: string): void {
+  active?.charge(steps, activity);
+}
+
+/** The cost of one field of one matrix combination, which also reflects the memory that it keeps. */
+const STEPS_PER_FIELD = 25;
+
+export function chargeMatrix(fields: number, comparisons: number): void {
+  chargePipeline(fields * STEPS_PER_FIELD + comparisons, 'expanding its matrices');
+}
