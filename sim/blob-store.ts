@@ -262,9 +262,9 @@ export class SimBlobStore implements BlobStore {
     this.#later(0, () => done(undefined, { free: bytesTold - bytes, total: bytesTold }));
   }
 
-  touch(cid: Cid): void {
+  touch(cid: Cid, usedAt = this.#clock.wall()): void {
     const whole = this.#shelf.whole.get(cid);
-    if (whole !== undefined) whole.usedAt = this.#clock.wall();
+    if (whole !== undefined) whole.usedAt = usedAt;
   }
 
   sealed(cid: Cid, done: (seal: SealState) => void): void {

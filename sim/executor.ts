@@ -18,7 +18,7 @@ import {
 import { behaviourText } from './bundles.ts';
 import { leaveCheckpoint, reachedIn } from './checkpoints.ts';
 import type { BlobShelf } from './blob-store.ts';
-import { isAtHand, isWrong, leaveFiles, takenBy } from './files.ts';
+import { isAtHand, isWrong, leave, leaveFiles, made, takenBy } from './files.ts';
 import type { Kernel, Process } from './kernel.ts';
 import type { ExecutionEnd, ExecutionRecord, Ledger } from './ledger.ts';
 import type { Prng } from './prng.ts';
@@ -33,6 +33,8 @@ const FAIL_MEAN_MS = 20;
 const PRINT_MS = 100;
 /** Kept of it when it is stopped. */
 const TAIL_BYTES = 1024;
+/** A shorter log is not stored. Modules that run for about two seconds print this much. */
+const LOG_BYTES_MIN = 256;
 /** From the death of the node to the last of its modules (PROTOCOL §4 allows 1 s). */
 const ORPHAN_MS = 100;
 
@@ -364,7 +366,17 @@ export class SimExecutor implements Executor {
       error,
       exitCode: ok ? 0 : 1,
       ...(Object.keys(files).length > 0 ? { files } : {}),
+      ...this.#leaveLog(running),
     });
+  }
+
+  /** Stores what an execution printed as a blob, if it is long enough and the disk has space. */
+  #leaveLog(running: Running): Pick<Outcome, 'log'> {
+    const bytes = new TextEncoder().encode(this.#printed(running));
+    if (bytes.byteLength < LOG_BYTES_MIN) return {};
+    const blob = made(bytes);
+    if (!leave(this.#shelf, blob, this.#process.wall(), this.#added)) return {};
+    return { log: { cid: blob.cid, size: bytes.byteLength, cut: 0, cutAt: 0 } };
   }
 
   #stopped(running: Running): void {
@@ -398,6 +410,7 @@ export class SimExecutor implements Executor {
       exitCode: number | null;
       tail?: string;
       files?: NonNullable<Outcome['files']>;
+      log?: NonNullable<Outcome['log']>;
       memoryUsed?: number;
     },
   ): void {

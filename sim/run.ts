@@ -5,6 +5,7 @@
 import { isFinal, isRunFinal } from '../src/core/cell/state.ts';
 import { strangerPaths } from './cell-faults.ts';
 import { LivenessChecker } from './checkers/liveness.ts';
+import { demandRepair } from './checkers/repair.ts';
 import { reunite } from './checkers/reunion.ts';
 import { Cluster, type Violation } from './cluster.ts';
 import { FORMATION_MS, isFormed } from './formation.ts';
@@ -238,6 +239,7 @@ export class Simulation {
     this.#cornered = !coreIsMajority(cluster, core);
     if (this.#cornered) return;
     this.#recoveryMs = new LivenessChecker(cluster, core, this.#workload).check();
+    demandRepair(cluster, core);
   }
 
   /** Only a machine that knew of no cell may have founded another one where it saw nobody, or one that had waited for long. */

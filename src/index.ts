@@ -48,6 +48,7 @@ export type { NodeExit, RunningNode, StopMode } from './io/running-node.ts';
 export type { NodeOptions } from './options.ts';
 export type {
   ClusterStatus,
+  Replication,
   ModuleExplanation,
   ModuleView,
   NodeApi,

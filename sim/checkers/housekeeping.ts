@@ -101,10 +101,12 @@ function listedIn(shelf: BlobShelf, cid: Cid): Cid[] {
   }
 }
 
-function* refsOf({ spec, modules }: RunRecord): Generator<FilesRef> {
+function* refsOf({ spec, modules }: RunRecord): Generator<Pick<FilesRef, 'cid' | 'kind'>> {
   yield* bundleBlobs(spec.bundles).values();
-  for (const { outcome, checkpoint } of modules) {
+  for (const { outcome, checkpoint, executions } of modules) {
     yield* Object.values(outcome?.files ?? {});
     if (checkpoint !== null) yield checkpoint.files;
+    for (const log of [outcome?.log, ...executions.map((execution) => execution.log)])
+      if (log) yield { cid: log.cid, kind: 'file' };
   }
 }

@@ -12,6 +12,7 @@ import { isFormed } from '../formation.ts';
 import { CANCEL_REASON } from '../history/sim-client.ts';
 import type { Workload } from '../workload.ts';
 import { LivenessChecker } from './liveness.ts';
+import { demandRepair } from './repair.ts';
 
 /** Each machine may be a cell, and a cell that nobody leads takes 15 s to go on before it can move. */
 const ONE_CELL_MS = 120_000;
@@ -45,7 +46,9 @@ export function reunite(cluster: Cluster, workload: Workload): number {
     cluster.checkers.states.compareAll(nodes);
     lookForRuns(cluster, state, workload);
   }
-  return kernel.now - start;
+  const tookMs = kernel.now - start;
+  demandRepair(cluster, { nodes, broken: new Map() });
+  return tookMs;
 }
 
 function lookForRuns(cluster: Cluster, state: CellState, workload: Workload): void {

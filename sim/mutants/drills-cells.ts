@@ -3,6 +3,7 @@ import { cancelOnTheWay } from '../scenarios/cancel-on-the-way.ts';
 import { cellsMeet } from '../scenarios/cells-meet.ts';
 import { doneApart } from '../scenarios/done-apart.ts';
 import { eitherOfTwo } from '../scenarios/either-of-two.ts';
+import { replacedInTurn } from '../scenarios/replaced-in-turn.ts';
 import { heldUpStandby } from '../scenarios/held-up-standby.ts';
 import { largeRun } from '../scenarios/large-run.ts';
 import { joinBrokenOff } from '../scenarios/join-broken-off.ts';
@@ -67,4 +68,5 @@ export const cellDrills = {
   replacedLongAgo,
   oneNumberTwice,
   eitherOfTwo,
+  replacedInTurn,
 };

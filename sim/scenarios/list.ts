@@ -61,6 +61,7 @@ import { removedReturns } from './removed-returns.ts';
 import { resetEffectful } from './reset-effectful.ts';
 import { restartAlone } from './restart-alone.ts';
 import { restartEveryOrder } from './restart-every-order.ts';
+import { replacedInTurn } from './replaced-in-turn.ts';
 import { retryElsewhere } from './retry-elsewhere.ts';
 import type { Scenario } from './scenario.ts';
 import { slowFollower } from './slow-follower.ts';
@@ -102,6 +103,7 @@ export const scenarios: readonly Scenario[] = [
   joinWithEmptyLog,
   joinAsWorker,
   eitherOfTwo,
+  replacedInTurn,
   twoApart,
   minorityWorks,
   lostIdentity,

@@ -1,4 +1,5 @@
 /** `skein status`: who leads, who votes, and what the cluster can lose right now. */
+import { sizeText } from '../core/lib/size-text.ts';
 import type { StatusJson } from '../io/http/cluster-views.ts';
 import type { EndpointFlags } from './endpoints.ts';
 import { exitCodes, type ExitCode } from './exit-codes.ts';
@@ -52,6 +53,7 @@ function describeStatus(status: StatusJson, now: number, paint: Paint): string {
     ['Runs', `${status.runs.live} live, ${status.runs.finished} finished`],
     ['Log', `${status.appliedIndex} of ${status.commitIndex} committed entries applied`],
   ];
+  if (status.replication !== undefined) rows.push(['Files', files(status.replication, paint)]);
   if (status.apart !== undefined) rows.push(['Apart', paint('yellow', apartText(status.apart))]);
   for (const merge of status.merges ?? []) rows.push(['Merge', mergeText(merge, paint)]);
   if (status.queuePaused !== null)
@@ -63,6 +65,17 @@ function describeStatus(status: StatusJson, now: number, paint: Paint): string {
     ]);
   if (status.httpUrl !== '') rows.push(['API', status.httpUrl]);
   return rows.map(([head, text]) => `${`${head}:`.padEnd(11)}${text}`).join('\n');
+}
+
+function files(replication: NonNullable<StatusJson['replication']>, paint: Paint): string {
+  const { singleCopyFiles, singleCopyBytes, offlineFiles, offlineBytes } = replication;
+  const parts = [
+    singleCopyFiles > 0 && `${singleCopyFiles} (${sizeText(singleCopyBytes)}) with only one copy`,
+    replication.outOfSpace && 'no other node has space',
+    offlineFiles > 0 && `${offlineFiles} (${sizeText(offlineBytes)}) only on offline nodes`,
+    replication.checking && 'still counting',
+  ].filter((part) => part !== false);
+  return parts.length === 0 ? 'none with only one copy' : paint('yellow', parts.join(', '));
 }
 
 function apartText({ nodes, yields }: NonNullable<StatusJson['apart']>): string {
@@ -96,7 +109,8 @@ function seats(list: StatusJson['voters'], paint: Paint): string {
 }
 
 function losses(status: StatusJson, paint: Paint): string {
-  const { advice, safer = '', quorum, lossesTolerated } = status;
-  const colour = !quorum ? 'red' : lossesTolerated === 0 ? 'yellow' : 'green';
+  const { advice, safer = '', quorum, lossesTolerated, replication } = status;
+  const filesAtRisk = replication?.checking === true || (replication?.singleCopyFiles ?? 0) > 0;
+  const colour = !quorum ? 'red' : lossesTolerated === 0 || filesAtRisk ? 'yellow' : 'green';
   return `${paint(colour, oneLine(advice))}${safer === '' ? '' : `; ${oneLine(safer)}`}`;
 }

@@ -17,8 +17,11 @@ export function tellSafety(
   let before = '';
   let looks = 0;
   const timer = setInterval(() => {
-    const { quorum, advice, safer, node } = api.status();
-    const isIn = quorum && (node.phase === 'member' || node.phase === 'worker');
+    const { quorum, advice, safer, node, replication } = api.status();
+    const isIn =
+      quorum &&
+      replication?.checking !== true &&
+      (node.phase === 'member' || node.phase === 'worker');
     const message = isIn ? [advice, safer].filter((text) => text !== '').join('; ') : '';
     looks = message !== '' && message === before ? looks + 1 : 1;
     before = message;

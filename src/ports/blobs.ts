@@ -55,8 +55,11 @@ export interface BlobStore {
   pin(cid: Cid, on: boolean, done: BlobDone): void;
   /** Tells how much room the disk has that the blobs lie on. */
   room(done: BlobDone<DiskRoom>): void;
-  /** Notes that the blob is used now, so that it is removed later than others. */
-  touch(cid: Cid): void;
+  /**
+   * Notes that the blob is used now, so that it is removed later than others.
+   * @param usedAt another time of use, wall ms.
+   */
+  touch(cid: Cid, usedAt?: number): void;
   /** Tells whether anybody wrote to the file since it was stored. That is cheap, since the file itself is not read. */
   sealed(cid: Cid, done: (seal: SealState) => void): void;
   /**

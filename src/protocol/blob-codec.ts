@@ -3,6 +3,7 @@ import { CACHE_KEY_LENGTH_MAX, HOLDERS_MAX } from '../core/cell/limits.ts';
 import type { Cid, NodeId } from '../core/lib/ids.ts';
 import { wholeOf } from '../records/positional.ts';
 import {
+  added,
   choice,
   flag,
   list,
@@ -20,6 +21,7 @@ import {
   BLOB_CHUNK_BYTES,
   BLOB_PIECE_BYTES,
   CACHES_MAX,
+  INVENTORY_BLOBS_MAX,
   KEYS_ASKED_MAX,
   NAME_LENGTH_MAX,
   PACK_ASKED_MAX,
@@ -65,6 +67,12 @@ const cache = struct({
   ageMs: count,
 });
 
+/** The first level that knows `inventory`, its reply, and the field `repair`. */
+export const INVENTORY_LEVEL = 5;
+
+/** The blob is read for a repair, which does not count as a use of it. */
+const repair = added(INVENTORY_LEVEL, flag);
+
 /** All that travel as CBOR. A new one goes to the end, and only to nodes whose level knows it. */
 const listed = union({
   /** Who has it? Whoever asks wants it, and tells those that answered what it has itself from then on. */
@@ -74,7 +82,7 @@ const listed = union({
   /** One more chunk is here: to those that asked before. */
   gained: struct({ cid, chunk: count }),
   /** `chunk` -1 = the manifest. Answered by pieces in order, or by `refuse`. `zstd`: they may be compressed. */
-  want: struct({ id: count, cid, chunk: whole(-1, Number.MAX_SAFE_INTEGER), zstd: flag }),
+  want: struct({ id: count, cid, chunk: whole(-1, Number.MAX_SAFE_INTEGER), zstd: flag, repair }),
   /** `gone`: not here (any more). `busy`: later. */
   refuse: struct({ id: count, reason: choice('gone', 'busy') }),
   stop: struct({ id: count }),
@@ -109,7 +117,7 @@ const listed = union({
     bytesHere: count,
   }),
   /** Small blobs of one chunk each, all in one answer: a pack (pack-codec.ts) of the first of them, as many as it takes. Answered as `want` is. */
-  wantPack: struct({ id: count, cids: values(cid, PACK_ASKED_MAX), zstd: flag }),
+  wantPack: struct({ id: count, cids: values(cid, PACK_ASKED_MAX), zstd: flag, repair }),
   /** Which caches are there whose keys begin with one of these? `scope` '' = of any. From here on only to level 3. */
   findCaches: struct({ id: count, scope: cacheScope, keys: cacheKeys }),
   /** What was kept under these keys is not wanted any more. */
@@ -121,6 +129,25 @@ const listed = union({
     name: text(NAME_LENGTH_MAX),
     entries: list(cache, CACHES_MAX),
     removed: list(struct({ key: cacheKey, ageMs: count }), REMOVED_MAX),
+  }),
+  /** Asks which of these blobs the node has. It is repeated until a reply says `done`. */
+  inventory: struct({
+    id: count,
+    /** `size` and `ageMs`, the time since the blob's run ended, are only used for fetching. */
+    blobs: list(struct({ cid, tree: flag, size: count, ageMs: count }), INVENTORY_BLOBS_MAX),
+    /** A node that has the blobs, if missing ones are to be fetched first; otherwise ''. */
+    source: text<NodeId | ''>(NAME_LENGTH_MAX),
+  }),
+  inventoryReply: struct({
+    id: count,
+    done: flag,
+    /** Changes for as long as the work advances. */
+    progress: count,
+    /** Positions of the blobs that are durable on the node, with all files that they list. */
+    has: values(count, INVENTORY_BLOBS_MAX),
+    /** How much the node can store without evicting anything. */
+    spareBytes: count,
+    retentionMs: count,
   }),
 });
 

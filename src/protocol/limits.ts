@@ -62,3 +62,5 @@ export const REMOVED_MAX = 1_000;
 export const ABOUT_LENGTH_MAX = 200;
 /** Keys of caches in one message. */
 export const KEYS_ASKED_MAX = 100;
+/** Blobs in one inventory request. */
+export const INVENTORY_BLOBS_MAX = 256;

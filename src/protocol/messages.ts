@@ -162,6 +162,8 @@ export const workMessage = union({
     fetching: added(0, fences, []),
     /** What its clock shows, ms since 1970; 0 = it does not say. */
     wall: added(1, count, 0),
+    /** How many blobs the node has evicted, deleted or found damaged since it started. */
+    lostBlobs: added(5, count),
   }),
   keepaliveReply: struct({
     cell,
@@ -183,6 +185,18 @@ export const workMessage = union({
     /** Runs of the cell. */
     live: added(3, count, 0),
     finished: added(3, count, 0),
+    /** See `Replication` in `runtime/api.ts`. */
+    replication: added(
+      5,
+      struct({
+        singleCopyFiles: count,
+        singleCopyBytes: count,
+        offlineFiles: count,
+        offlineBytes: count,
+        checking: flag,
+        outOfSpace: flag,
+      }),
+    ),
   }),
   /** Sent before the first `assign` of a run to this session: the encoded RunSpec, in slices. */
   runSpec: struct({

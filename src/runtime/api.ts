@@ -520,6 +520,22 @@ export interface ClusterStatus {
   readonly queuePaused: Pause | null;
   /** What is wrong with nodes, as far as this one knows. @default nothing */
   readonly troubles?: readonly NodeTrouble[];
+  /** Missing until the leader has reported it, and while members of an earlier version take part. */
+  readonly replication?: Replication;
+}
+
+/** How many retained files (artifacts, logs and submitted files) lack a second copy. */
+export interface Replication {
+  /** Files that exactly one online node has. */
+  readonly singleCopyFiles: number;
+  readonly singleCopyBytes: number;
+  /** Files that only offline nodes have. */
+  readonly offlineFiles: number;
+  readonly offlineBytes: number;
+  /** Whether the leader is still counting after a change of nodes, so that the numbers may be too low. */
+  readonly checking: boolean;
+  /** Whether some files cannot be copied because no other node has space for them. */
+  readonly outOfSpace: boolean;
 }
 
 /** A merge of two cells, as one of their leaders reports it. */

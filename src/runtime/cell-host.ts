@@ -31,7 +31,7 @@ import type { Damage, Recovered } from './storage/recover.ts';
 
 const QUIET_POLL_MS = 10;
 
-export interface CellHostHooks extends Pick<LeaderHooks, 'requests'>, AutopilotHooks {
+export interface CellHostHooks extends Pick<LeaderHooks, 'requests' | 'inventory'>, AutopilotHooks {
   applied(index: LogIndex, events: readonly CellEvent[]): void;
   /** The state came as a whole, from the disk or from a leader, without the events that made it. */
   replaced(state: CellState): void;
@@ -526,6 +526,7 @@ export class CellHost {
     this.#leader = new Leader(this.#context, replica, {
       contacts: () => this.#contacts(),
       requests: this.#hooks.requests,
+      inventory: this.#hooks.inventory,
       hint: () => this.#hint(),
     });
     this.#autopilot = new Autopilot(this.#context, replica, this.#leader, this.#hooks);

@@ -65,3 +65,20 @@ export function errorFirst<T>(
 ): (result: T | Error) => void {
   return (result) => (result instanceof Error ? done(result) : done(undefined, result));
 }
+
+/** Runs the flows side by side. @returns their results, in the same order. */
+export function* all<T>(flows: readonly Flow<T>[]): Flow<T[]> {
+  const results: T[] = [];
+  let left = flows.length;
+  if (left === 0) return results;
+  yield* wait((done) => {
+    for (const [at, flow] of flows.entries())
+      run(flow, {
+        done: (result) => {
+          results[at] = result;
+          if (--left === 0) done();
+        },
+      });
+  });
+  return results;
+}

@@ -127,6 +127,11 @@ export const runtimeMutants = [
     rule: '§1 previous log',
     breaks: 'A joining node removes its previous log as soon as it has any part of the new one.',
   },
+  {
+    name: 'no-repair',
+    rule: '§6 repair',
+    breaks: 'Retained artifacts and logs that have one copy are counted, but never copied.',
+  },
 ] as const;
 
 export type RuntimeMutant = (typeof runtimeMutants)[number]['name'];

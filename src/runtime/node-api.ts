@@ -10,6 +10,7 @@ import { safetyOf } from '../core/plan/safety.ts';
 import { majorityOf } from '../core/raft/quorum.ts';
 import type { Json, RunPhase, RunSpec } from '../core/cell/types.ts';
 import { isSkeinError, SkeinError } from '../errors.ts';
+import { INVENTORY_LEVEL } from '../protocol/blob-codec.ts';
 import { TEXT_LENGTH_MAX } from '../protocol/limits.ts';
 import type { EncodedSpec } from '../protocol/spec-codec.ts';
 import type {
@@ -32,6 +33,7 @@ import type {
   QueueExplanation,
   QueueView,
   ReadOptions,
+  Replication,
   RunEvent,
   RunExplanation,
   RunList,
@@ -53,6 +55,14 @@ import { oneByOne } from './client/watch.ts';
 
 /** Before a run that is to be watched is asked for again. */
 const RETRY_MS = 1000;
+
+const NOT_COUNTED = {
+  singleCopyFiles: 0,
+  singleCopyBytes: 0,
+  offlineFiles: 0,
+  offlineBytes: 0,
+  outOfSpace: false,
+};
 
 interface Resolved extends RunPlace {
   readonly final: boolean;
@@ -521,6 +531,7 @@ export class RuntimeNodeApi implements NodeApi {
     const voters = (config?.voters.map(nodeOfMember) ?? told.voters(cell)).map(member);
     const standbys = (config?.standbys.map(nodeOfMember) ?? told.standbys(cell)).map(member);
     const leaderId = this.#runtime.leaderHint().node;
+    const replication = this.#replication();
     const live = voters.filter((voter) => voter.alive).length;
     const spare = quorum ? Math.max(0, live - majorityOf(voters.length)) : 0;
     const merges = mergeViews(this.#runtime);
@@ -541,7 +552,7 @@ export class RuntimeNodeApi implements NodeApi {
       standbys,
       quorum,
       lossesTolerated: spare,
-      ...this.#safety(voters, standbys, machines),
+      ...this.#safety(voters, standbys, machines, replication),
       ...this.#apart(),
       ...(merges.length === 0 ? {} : { merges }),
       commitIndex: replica?.raft.commitIndex ?? 0,
@@ -560,7 +571,18 @@ export class RuntimeNodeApi implements NodeApi {
             },
       queuePaused: replica?.state.queuePaused ?? null,
       ...(troubles.length === 0 ? {} : { troubles }),
+      ...(replication && { replication }),
     };
+  }
+
+  #replication(): Replication | undefined {
+    const { host, told, cell, current } = this.#runtime;
+    if (host.leader !== undefined) return host.leader.replication;
+    const reported = told.replication(cell);
+    if (reported !== undefined || current === undefined) return reported;
+    // A node that has just joined must not call files safe before the leader has said so.
+    const { level, runs } = current.state;
+    return level < INVENTORY_LEVEL ? undefined : { ...NOT_COUNTED, checking: runs.size > 0 };
   }
 
   #apart(): Pick<ClusterStatus, 'apart'> {
@@ -578,6 +600,7 @@ export class RuntimeNodeApi implements NodeApi {
     voters: ClusterStatus['voters'],
     standbys: ClusterStatus['standbys'],
     machines: number,
+    replication: Replication | undefined,
   ): Pick<ClusterStatus, 'advice' | 'safer'> {
     const { phase, host, replica, hearsMajority: quorum } = this.#runtime;
     if (phase === 'seeking') return { advice: 'looking for other nodes', safer: '' };
@@ -591,6 +614,7 @@ export class RuntimeNodeApi implements NodeApi {
       machines,
       oneCopy: replica?.oneCopy,
       quorum,
+      ...(replication && { files: replication }),
     });
     return { advice: losses, safer };
   }

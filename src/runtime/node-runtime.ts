@@ -13,8 +13,9 @@ import { Blobs } from './blobs/blobs.ts';
 import { Housekeeper } from './blobs/housekeeper.ts';
 import { InputGate } from './worker/input-gate.ts';
 import { noteRemoved } from './blobs/needs.ts';
+import { nameOfflineHolders } from './blobs/offline-holders.ts';
 import { gatherSubmitted } from './blobs/submitted.ts';
-import { BLOB_QUOTA, BLOB_RETENTION_MS } from './blobs/quota.ts';
+import { BLOB_QUOTA, retentionMsOf } from './blobs/quota.ts';
 import { Caches } from './caches/caches.ts';
 import { CACHE_QUOTA_BYTES } from './caches/limits.ts';
 import { CellFinder } from './cluster/cell-finder.ts';
@@ -97,6 +98,13 @@ export class NodeRuntime {
     this.#finder = new CellFinder(this.context, () => this);
     this.discovery = this.#newDiscovery();
     this.blobs = new Blobs(this.context, init.ports.blobs, init.blobBytesPerSecond ?? 0);
+    this.blobs.explain = (error, done) =>
+      nameOfflineHolders(
+        this.context,
+        (query, argument, answered) => this.read(query, argument, false, answered),
+        error,
+        done,
+      );
     this.caches = new Caches(this.context, this.blobs, init.cacheQuotaBytes ?? CACHE_QUOTA_BYTES);
     this.host = this.#newHost();
     this.housekeeper = this.#newHousekeeper(init);
@@ -185,6 +193,7 @@ export class NodeRuntime {
     const finder = this.#finder;
     return new CellHost(this.context, {
       requests: this.blobs.requests,
+      inventory: this.blobs.inventories,
       applied: (index, events) => this.#applied(index, events),
       replaced: (state) => this.feed.reset(state),
       role: () => finder.followLeader(),
@@ -204,7 +213,7 @@ export class NodeRuntime {
       read: (query, argument, done) => this.read(query, argument, true, done),
       unrecorded: () => [...this.worker.unrecorded(), ...this.blobs.unrecorded()],
       caches: () => this.caches.blobs(),
-      retentionMs: init.blobRetentionMs ?? BLOB_RETENTION_MS,
+      retentionMs: retentionMsOf(this.context),
       quota: init.blobQuota ?? BLOB_QUOTA,
     });
   }
@@ -222,6 +231,7 @@ export class NodeRuntime {
       inputs: teller.around(new InputGate(this.context, this.blobs, this.caches)),
       requests: this.blobs.requests,
       receiveBytesPerSecond: () => this.blobs.receiveBytesPerSecond,
+      lostBlobs: () => this.blobs.losses,
       others: () => this.#othersOfCell(),
       specOf: (run) => this.#specOf(run),
       place: (claims, done) => {

@@ -5,6 +5,7 @@ import { SimDisk, type DiskFault, type DiskOperation } from '../../sim/disk.ts';
 import { CellHost } from '../../src/runtime/cell-host.ts';
 import { recoverLog } from '../../src/runtime/storage/recover.ts';
 import { FakeContext } from './fake-context.ts';
+import { noInventory } from './no-inventory.ts';
 
 class Fixture {
   readonly fake: FakeContext;
@@ -33,6 +34,7 @@ class Fixture {
       knownNode: () => undefined,
       checkSuspended: () => undefined,
       requests: { ask: () => () => undefined },
+      inventory: noInventory,
       worksFor: () => true,
     });
     this.host.recover();

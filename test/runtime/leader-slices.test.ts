@@ -8,6 +8,7 @@ import type { ProposalDone } from '../../src/runtime/member/proposals.ts';
 import type { Replica } from '../../src/runtime/member/replica.ts';
 import { cellName, module, TestCell } from '../core/cell/cells.ts';
 import { FakeContext } from './fake-context.ts';
+import { noInventory } from './no-inventory.ts';
 
 const MODULES = 30_000;
 
@@ -38,6 +39,7 @@ test('a small run is claimed before a large one that came first is looked at to 
   const leader = new Leader(fake.context, replica as unknown as Replica, {
     contacts: () => [],
     requests: { ask: () => () => undefined },
+    inventory: noInventory,
     hint: () => ({ cell: cellName, node: '', addresses: [] }),
   });
   fake.pass();

@@ -5,6 +5,7 @@ import { nodeId, type Cid, type Fence, type SessionId } from '../../src/core/lib
 import { inputsHashOf } from '../../src/core/cell/inputs.ts';
 import type { Command, ResultItem, RunningClaim } from '../../src/core/cell/types.ts';
 import type { WorkMessage } from '../../src/protocol/messages.ts';
+import { InventoryRequests } from '../../src/runtime/blobs/inventory-requests.ts';
 import { Leader } from '../../src/runtime/leader/leader.ts';
 import type { ProposalDone } from '../../src/runtime/member/proposals.ts';
 import type { Replica } from '../../src/runtime/member/replica.ts';
@@ -43,6 +44,7 @@ class Fixture {
     this.leader = new Leader(this.fake.context, replica as unknown as Replica, {
       contacts: () => [],
       requests: { ask: () => () => undefined },
+      inventory: new InventoryRequests(this.fake.context),
       hint: () => ({ cell: cellName, node: '', addresses: [] }),
     });
   }

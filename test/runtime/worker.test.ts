@@ -103,6 +103,7 @@ class Fixture {
         {} as Caches,
       ),
       requests: { ask: (request) => (this.asked.push(request), () => undefined) },
+      lostBlobs: () => 0,
       receiveBytesPerSecond: () => 0,
       others: () => this.others,
       specOf: () => (this.known ? { runId, spec: this.spec } : undefined),

@@ -2,7 +2,9 @@
  * How safe the queue is, in words: which machines may be lost now, and how to be able to lose more. `status`, the page and the
  * start of a node say what stands here.
  */
+import { sizeText } from '../lib/size-text.ts';
 import { majorityOf } from '../raft/quorum.ts';
+import { counted } from './explain-words.ts';
 
 export interface Seats {
   /** Machines that vote, also those that are gone. */
@@ -17,6 +19,13 @@ export interface Seats {
   readonly oneCopy: boolean | undefined;
   /** The node that says it hears a majority. */
   readonly quorum: boolean;
+  /** Retained files that lack a second copy, if the leader has reported them. */
+  readonly files?: {
+    readonly singleCopyFiles: number;
+    readonly singleCopyBytes: number;
+    readonly checking: boolean;
+    readonly outOfSpace: boolean;
+  };
 }
 
 export interface Safety {
@@ -29,6 +38,26 @@ export interface Safety {
 const SMALL_NODE = '`--slots 0`, on a Pi or a NAS, 131 MB of memory';
 
 export function safetyOf(seats: Seats): Safety {
+  const { files, quorum, voters, alive, standbys, machines } = seats;
+  const queue = queueSafety(seats);
+  if (files === undefined || !quorum || voters === 0 || machines === 1) return queue;
+  if (files.singleCopyFiles === 0 && !files.checking) return queue;
+  const risk =
+    files.singleCopyFiles === 0
+      ? 'artifacts and logs are still being checked for second copies'
+      : `${counted(files.singleCopyFiles, 'file')} (${sizeText(files.singleCopyBytes)}) ${files.singleCopyFiles === 1 ? 'has' : 'have'} only one copy`;
+  const promisesSafety = voters === 1 ? standbys > 0 : alive > majorityOf(voters);
+  const gone = alive < voters ? `${voters - alive} of ${voters} voters offline; ` : '';
+  return {
+    losses: promisesSafety
+      ? `${gone}losing a node now could lose data: ${risk}`
+      : `${queue.losses}; ${risk}`,
+    safer: files.outOfSpace ? 'free disk space, raise --blob-quota or add a node' : '',
+  };
+}
+
+/** Considers the log alone. */
+function queueSafety(seats: Seats): Safety {
   const { voters, alive, quorum } = seats;
   if (!quorum)
     return {

@@ -271,12 +271,12 @@ export class FolderBlobStore implements BlobStore {
     );
   }
 
-  touch(cid: Cid): void {
+  touch(cid: Cid, usedAt = Date.now()): void {
     // Somebody may remove it in this moment; then there is nothing to note. Only while the seal holds: this must not mend it.
     const file = this.fileOf(wholeFile(cid));
     fs.stat(file, (error, stats) => {
       if (error === null && (isSealed(stats) || isUnsynced(stats) || isUnsealed(stats)))
-        utimes(file, new Date(), stats.mtime).catch(() => undefined);
+        utimes(file, new Date(usedAt), stats.mtime).catch(() => undefined);
     });
   }
 

@@ -16,6 +16,7 @@ import { encodePack, packedBytes } from '../../protocol/pack-codec.ts';
 import { decodeTreeInSlices, encodeTreeInSlices } from '../../protocol/tree-codec.ts';
 import type { Blobs } from '../../runtime/blobs/blobs.ts';
 import { fetchAll } from '../../runtime/blobs/fetch-all.ts';
+import { run } from '../../runtime/flow.ts';
 import { inParallel } from '../in-parallel.ts';
 import { inSlices } from '../in-slices.ts';
 import { cacheRoot } from '../paths.ts';
@@ -198,7 +199,7 @@ export class NodeBlobs implements BlobPlace {
         this.#blobs,
         cids,
         { durable: false },
-        (error) => end(error),
+        (error) => (error === undefined ? end() : this.#blobs.explain(error, end)),
         (cid, size) => sizes.set(cid, size),
       );
       const aborted = (): void => {
@@ -270,7 +271,9 @@ export class NodeBlobs implements BlobPlace {
       let arrived = false;
       const fetched = (error: Error | undefined): void => {
         arrived = true;
-        end(error);
+        if (error === undefined) return end();
+        clearTimeout(timer);
+        this.#blobs.explain(error, end);
       };
       const giveUp = this.#blobs.fetch(cid, fetched, { durable: false });
       const end = (error?: Error): void => {
@@ -288,6 +291,20 @@ export class NodeBlobs implements BlobPlace {
     return this.#blobs.progress(cid) === undefined
       ? { cid, size: 0, bytesHere: 0, whole: false }
       : this.progress(cid);
+  }
+
+  /**
+   * Checks that some reachable node has each of these blobs, without transferring them. A response
+   * that streams many files calls this first, because it cannot report an error once it has begun.
+   * @throws SkeinError as `fetch` does
+   */
+  async locate(cids: readonly string[], signal: AbortSignal): Promise<void> {
+    const missing = [...new Set(this.missing(cids))];
+    const unseen = await new Promise<readonly Cid[]>((done) =>
+      run(this.#blobs.inventories.unseen(missing), { done }),
+    );
+    // Nodes of earlier versions cannot be asked, but a fetch finds their copies.
+    if (unseen.length > 0) await this.#bring(unseen, signal);
   }
 
   /** @throws SkeinError as `fetch` does */

@@ -27,7 +27,12 @@ export async function sendArchive(
   list: (signal: AbortSignal) => Promise<readonly Archived[]>,
 ): Promise<FastifyReply> {
   const signal = abortOf(reply);
-  const { content, length } = archive(await list(signal), blobs, signal);
+  const files = await list(signal);
+  await blobs.locate(
+    files.flatMap(({ from }) => ('cid' in from ? [from.cid] : [])),
+    signal,
+  );
+  const { content, length } = archive(files, blobs, signal);
   return reply
     .type('application/octet-stream')
     .header('content-disposition', attachment(`${name}.zip`))

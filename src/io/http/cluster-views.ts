@@ -196,6 +196,24 @@ export const statusSchema = z
     troubles: z
       .array(z.strictObject({ nodeId: z.string(), name: z.string(), ...trouble }))
       .optional(),
+    replication: z
+      .strictObject({
+        singleCopyFiles: count.meta({ description: 'Files that exactly one online node has' }),
+        singleCopyBytes: count,
+        offlineFiles: count.meta({ description: 'Files that only offline nodes have' }),
+        offlineBytes: count,
+        checking: z.boolean().meta({
+          description:
+            'The leader is still counting after a change of nodes; the numbers may be too low',
+        }),
+        outOfSpace: z.boolean().meta({
+          description: 'Some files cannot be copied because no other node has space for them',
+        }),
+      })
+      .exactOptional()
+      .meta({
+        description: 'Retained artifacts, logs and submitted files that lack a second copy',
+      }),
     httpUrl: z.string(),
   })
   .meta({ id: 'Status' });

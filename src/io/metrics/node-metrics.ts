@@ -105,7 +105,9 @@ export class NodeMetrics {
     const { api, blobs, version } = this.#init;
     this.#sentBytes.inc(Math.max(0, blobs.sentBytes - this.#sent));
     this.#sent = blobs.sentBytes;
-    this.#node(api.status(), version);
+    const status = api.status();
+    this.#node(status, version);
+    this.#replication(status);
     this.#set('skein_blob_bytes', 'Bytes of files on this node', [
       [{}, blobs.list().reduce((sum, { size }) => sum + size, 0)],
     ]);
@@ -151,6 +153,45 @@ export class NodeMetrics {
       this.#set('skein_disk_free_bytes', 'Room on the disk of the data directory', [
         [{}, self.diskFree],
       ]);
+  }
+
+  /** The gauges are absent while the numbers are unknown, because 0 would mean that all is safe. */
+  #replication({ replication }: ClusterStatus): void {
+    const set = (name: string, help: string, value: number | boolean | undefined): void => {
+      if (value !== undefined) return this.#set(name, help, [[{}, Number(value)]]);
+      this.#gauges.delete(name);
+      this.#registry.removeSingleMetric(name);
+    };
+    set(
+      'skein_single_copy_files',
+      'Retained files of the cluster that exactly one online node has',
+      replication?.singleCopyFiles,
+    );
+    set(
+      'skein_single_copy_bytes',
+      'Size of the retained files that exactly one online node has',
+      replication?.singleCopyBytes,
+    );
+    set(
+      'skein_offline_files',
+      'Retained files of the cluster that only offline nodes have',
+      replication?.offlineFiles,
+    );
+    set(
+      'skein_offline_bytes',
+      'Size of the retained files that only offline nodes have',
+      replication?.offlineBytes,
+    );
+    set(
+      'skein_replication_checking',
+      'Whether the leader is still counting copies after a change of nodes',
+      replication?.checking,
+    );
+    set(
+      'skein_replication_out_of_space',
+      'Whether some files lack a second copy because no other node has space',
+      replication?.outOfSpace,
+    );
   }
 
   /** Where the cell cannot be asked, what was told last stands. */

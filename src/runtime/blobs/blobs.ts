@@ -4,19 +4,22 @@ import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import { SkeinError } from '../../errors.ts';
 import type { BlobStore, StoredBlob } from '../../ports/blobs.ts';
 import type { BlobMessage, CacheMessage } from '../../protocol/blob-codec.ts';
+import { readCid } from '../../protocol/cid.ts';
 import { TREE_BYTES_MAX } from '../../protocol/limits.ts';
 import type { NodeContext } from '../context.ts';
 import { Asks } from './asks.ts';
 import { CopyRequests } from './copy-requests.ts';
 import { Fetch } from './fetch.ts';
+import { InventoryRequests } from './inventory-requests.ts';
+import { Inventory } from './inventory.ts';
 import { Keeper } from './keeper.ts';
-import { COMPARED_MAX } from './limits.ts';
+import { COMPARED_MAX, REPAIR_BYTES_PER_SECOND } from './limits.ts';
 import { Packs } from './packs.ts';
 import { recentMsOf, type BlobRoom } from './quota.ts';
 import { RateLimit } from './rate-limit.ts';
 import { BlobServer } from './server.ts';
 import { Verifier, type VerifyDone } from './verifier.ts';
-import { Wishes, type FetchDone, type Urgency } from './wishes.ts';
+import { Wishes, type FetchDone, type Memory, type Urgency } from './wishes.ts';
 
 export type { FetchDone, Urgency };
 
@@ -41,6 +44,15 @@ export class Blobs {
   /** Requests to other nodes to keep copies. */
   readonly requests: CopyRequests;
   readonly #keeper: Keeper;
+  /** Requests to other nodes to report which blobs they have. */
+  readonly inventories: InventoryRequests;
+  readonly #inventory: Inventory;
+  readonly repairRate = new RateLimit(REPAIR_BYTES_PER_SECOND);
+  /** Blobs that are being fetched for a repair and for nothing else. */
+  readonly #repairing = new Set<Cid>();
+  /** How many blobs were removed since this process started, and how many of them had not expired. */
+  removals = 0;
+  losses = 0;
   readonly #here = new Map<Cid, StoredBlob>();
   readonly #packs: Packs;
   readonly #wishes: Wishes;
@@ -70,7 +82,10 @@ export class Blobs {
   room: BlobRoom = {
     make: (_bytes, _written, done) => done(),
     squeeze: (_bytes, done) => done(false),
+    spare: (done) => done(Infinity),
   };
+  /** Adds to the error of a failed download which offline nodes have the blob. The runtime sets it. */
+  explain = (error: Error, done: (error: Error) => void): void => done(error);
 
   /** @param bytesPerSecond most bytes of blobs that this node sends in a second; 0 = no limit. */
   constructor(context: NodeContext, store: BlobStore, bytesPerSecond: number) {
@@ -86,12 +101,12 @@ export class Blobs {
       send: this.#send,
       room: () => this.room,
       isWanted: (cid) => this.#wishes.has(cid),
-      added: (cid, size) => this.added(cid, size),
+      added: (cid, size) => this.#arrived(cid, size),
       ended: (node, rest) => this.#wishes.unpacked(node, rest),
     });
     this.#wishes = new Wishes(context, this.#packs, (cid, holders, memory) => {
       const done = (error: SkeinError | undefined, size: number): void =>
-        error === undefined ? this.added(cid, size) : this.#wishes.end(cid, error);
+        error === undefined ? this.#arrived(cid, size) : this.#wishes.end(cid, error);
       return new Fetch({
         context,
         store,
@@ -100,18 +115,25 @@ export class Blobs {
         holders,
         send: this.#send,
         ...memory,
-        room: this.room,
+        take: (bytes) => this.#takeChunk(cid, bytes, memory),
+        room: {
+          ...this.room,
+          squeeze: (bytes, freed) =>
+            this.#repairing.has(cid) ? freed(false) : this.room.squeeze(bytes, freed),
+        },
         done,
       });
     });
     this.requests = new CopyRequests(context);
     this.#keeper = new Keeper(context, this);
+    this.inventories = new InventoryRequests(context);
+    this.#inventory = new Inventory(context, this);
     this.#server = new BlobServer({
       context,
       store,
       rate: new RateLimit(bytesPerSecond),
       send: this.#send,
-      size: (cid, chunk) => this.#sizeWith(cid, chunk),
+      size: (cid, chunk, repair) => this.#sizeWith(cid, chunk, repair),
       // Somebody took the file away, or damaged it. It is verified and then forgotten, so that
       // others are not told again that it is here.
       unread: (cid) => this.verify(cid, () => undefined),
@@ -194,6 +216,11 @@ export class Blobs {
 
   /** Takes in a blob that is complete in the store. */
   added(cid: Cid, size: number): void {
+    this.#repairing.delete(cid);
+    this.#arrived(cid, size);
+  }
+
+  #arrived(cid: Cid, size: number): void {
     const before = this.#here.get(cid);
     if (this.#verifier.isVerifying(cid)) this.#renewed.add(cid);
     // The store has marked a new file as used already.
@@ -217,9 +244,64 @@ export class Blobs {
     done: FetchDone,
     { urgency = 'waited', durable = true, holders = [] }: FetchOptions = {},
   ): () => void {
+    this.#repairing.delete(cid);
     const synced: FetchDone = (error, size) =>
       error === undefined ? this.#whenSynced(cid, size, done) : done(error, size);
     return this.#fetch(cid, durable ? synced : done, urgency, holders);
+  }
+
+  /**
+   * Fetches a second copy of a blob whose run ended `ageMs` ago. The copy counts as last used then,
+   * and reading the original does not count as a use, so a repair changes neither when files expire
+   * nor the order in which they are evicted.
+   * @returns cancels the fetch.
+   */
+  fetchForRepair(
+    cid: Cid,
+    ageMs: number,
+    source: NodeId,
+    done: (error: Error | undefined) => void,
+  ): () => void {
+    if (this.#here.has(cid)) {
+      done(undefined);
+      return () => undefined;
+    }
+    if (!this.#wishes.has(cid)) this.#repairing.add(cid);
+    const end: FetchDone = (error) => {
+      const blob = this.#here.get(cid);
+      if (this.#repairing.delete(cid) && blob !== undefined && ageMs > 0) {
+        const usedAt = Math.max(0, blob.usedAt - ageMs);
+        this.#here.set(cid, { ...blob, usedAt });
+        this.#store.touch(cid, usedAt);
+      }
+      done(error);
+    };
+    const fetched: FetchDone = (error, size) =>
+      error === undefined ? this.#whenSynced(cid, size, end) : end(error, size);
+    const cancel = this.#wish(cid, fetched, 'background', [source]);
+    return () => {
+      this.#repairing.delete(cid);
+      cancel();
+    };
+  }
+
+  /** Limits the rate of repairs of large blobs. `Inventory` limits those of a single chunk. */
+  #takeChunk(cid: Cid, bytes: number, memory: Memory): boolean {
+    if (!memory.take(bytes)) return false;
+    if (!this.#repairing.has(cid) || readCid(cid)?.kind === 'raw') return true;
+    if (this.repairRate.take(this.#context.now(), bytes) === 0) return true;
+    memory.giveBack(bytes);
+    return false;
+  }
+
+  /** Reports whether the blob is here, unchanged and durable. This does not count as a use. */
+  confirm(cid: Cid, done: (intact: boolean) => void): void {
+    if (!this.#here.has(cid)) return done(false);
+    this.#intact(cid, (intact) => {
+      if (intact)
+        this.#store.sync(cid, (error) => done(error === undefined && this.#here.has(cid)));
+      else done(false);
+    });
   }
 
   #whenSynced(cid: Cid, size: number, done: FetchDone): void {
@@ -354,7 +436,10 @@ export class Blobs {
     });
   }
 
-  remove(cid: Cid, done: (error?: Error) => void): void {
+  /** @param expired its retention is over, so the leader need not look for a missing copy. */
+  remove(cid: Cid, done: (error?: Error) => void, expired = false): void {
+    this.removals++;
+    if (!expired) this.losses++;
     this.#forget(cid);
     this.#store.remove(cid, done);
   }
@@ -442,6 +527,10 @@ export class Blobs {
         return this.#keeper.receive(from, message);
       case 'kept':
         return this.requests.kept(from, message);
+      case 'inventory':
+        return this.#inventory.receive(from, message);
+      case 'inventoryReply':
+        return this.inventories.answered(from, message);
     }
   }
 
@@ -452,6 +541,7 @@ export class Blobs {
   peerDown(peer: NodeId): void {
     this.#server.peerDown(peer);
     this.requests.peerDown(peer);
+    this.inventories.peerDown(peer);
     this.#packs.peerDown(peer);
     for (const fetch of this.#wishes.fetches()) fetch.peerDown(peer);
     this.#asks.peerDown(peer);
@@ -481,10 +571,10 @@ export class Blobs {
     this.verify(cid, () => undefined);
   }
 
-  #sizeWith(cid: Cid, chunk: number): number | undefined {
+  #sizeWith(cid: Cid, chunk: number, repair: boolean): number | undefined {
     const blob = this.#here.get(cid);
     if (blob !== undefined) {
-      this.#used(blob);
+      if (!repair) this.#used(blob);
       return blob.size;
     }
     const progress = this.#wishes.fetchOf(cid)?.progress;
@@ -492,7 +582,14 @@ export class Blobs {
   }
 
   readonly #send = (to: NodeId, message: BlobMessage): boolean =>
-    this.#context.sendBlob(to, message);
+    this.#context.sendBlob(to, this.#markRepair(to, message));
+
+  #markRepair(to: NodeId, message: BlobMessage): BlobMessage {
+    if (message.type !== 'want' && message.type !== 'wantPack') return message;
+    const cids = message.type === 'want' ? [message.cid] : message.cids;
+    const isRepair = cids.every((cid) => this.#repairing.has(cid));
+    return isRepair && this.inventories.canAsk(to) ? { ...message, repair: true } : message;
+  }
 
   /**
    * Corrects when blobs were used, after the clock of this machine was set. Those that this process

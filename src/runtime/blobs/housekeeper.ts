@@ -78,6 +78,7 @@ export class Housekeeper {
     init.blobs.room = {
       make: (bytes, written, done) => this.makeRoom(bytes, written, done),
       squeeze: (bytes, done) => this.#squeeze(bytes, done),
+      spare: (done) => run(this.#spare(), { done }),
     };
   }
 
@@ -153,6 +154,19 @@ export class Housekeeper {
     const error = this.#noRoom(bytes + written, cause);
     this.#refused = { bytes, until: this.#init.context.now() + NO_ROOM_MS, error };
     return error;
+  }
+
+  /**
+   * A repair stays below the level that an eviction frees down to. So it neither causes an eviction
+   * nor brings back what the last one removed.
+   */
+  *#spare(): Flow<number> {
+    yield* this.#lookAtRoom();
+    return Math.max(0, -this.#missing(0, 0) - this.#slack);
+  }
+
+  get #slack(): number {
+    return Math.min(SLACK_BYTES_MAX, (this.#room?.quotaBytes ?? 0) / 20);
   }
 
   /**
@@ -281,12 +295,11 @@ export class Housekeeper {
     const judged = mutant(context.init, 'needs-ignored')
       ? standings.map((standing) => ({ ...standing, need: undefined }))
       : standings;
-    const slack = Math.min(SLACK_BYTES_MAX, (this.#room?.quotaBytes ?? 0) / 20);
     return victims(judged, {
       now: context.ports.clock.wall(),
       ...this.#times,
       bytes: Math.max(0, bytes - freed),
-      slack: bytes > 0 ? slack : 0,
+      slack: bytes > 0 ? this.#slack : 0,
     });
   }
 
@@ -306,7 +319,9 @@ export class Housekeeper {
         yield* wait((done) => context.defer(done));
         continue;
       }
-      const error = yield* wait<Error | undefined>((done) => blobs.remove(cid, done));
+      const error = yield* wait<Error | undefined>((done) =>
+        blobs.remove(cid, done, victim.why === 'expired'),
+      );
       if (error === undefined) removed.push(victim);
       else
         context.note('warn', 'blob-not-removed', `${cid} could not be removed: ${error.message}`, {

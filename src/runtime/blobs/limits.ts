@@ -205,3 +205,38 @@ export const RATE_ANSWER_BYTES_MIN = 256 * 1024;
 export const RATE_SAMPLE_BYTES = 2 * BLOB_CHUNK_BYTES;
 /** Weight of a new sample in the moving average. */
 export const RATE_WEIGHT = 0.3;
+/** How many nodes should have each retained file. */
+export const COPIES = 2;
+/** An inventory request that makes no progress for this long fails. */
+export const INVENTORY_STALL_MS = 60_000;
+/** Inventory requests that a node works on at a time. */
+export const INVENTORY_JOBS_MAX = 64;
+/** For how long a node trusts its last check of the files that a list names. */
+export const INVENTORY_CACHED_MS = 30 * 60_000;
+/** How often the leader counts the copies of all retained files when nothing has happened. */
+export const AUDIT_EVERY_MS = 60 * 60_000;
+/** New results are audited after this time, when their regular copies have usually been made. */
+export const AUDIT_SETTLE_MS = 1000;
+/** Modules or blobs that an audit or a copy round looks at between two pauses. */
+export const AUDIT_LOOKED_MAX = 2000;
+/** The pause between two batches of an audit. */
+export const AUDIT_PAUSE_MS = 10;
+/** The rest after an audit of all runs, as a multiple of its duration. Only nodes and merges end it early. */
+export const AUDIT_REST_FACTOR = 10;
+/** An audit skips a node that did not answer for this long, and is repeated afterwards. */
+export const AUDIT_SILENT_MS = 10_000;
+/** Changed modules that wait for an audit. With more of them, all runs are audited. */
+export const AUDIT_CHANGES_MAX = 20_000;
+/** Bytes per second that are copied to restore second copies. @limit files */
+export const REPAIR_BYTES_PER_SECOND = 32 * 1024 * 1024;
+/** A batch of blobs to copy is sent when it reaches this size. */
+export const REPAIR_BATCH_BYTES = 64 * 1024 * 1024;
+/** A node gives up a batch after this many groups of its blobs could not be fetched. */
+export const REPAIR_FAILURES_MAX = 3;
+/** Copying begins this long after the loss of a node, which may only be restarting. */
+export const REPAIR_GRACE_MS = 10_000;
+/** The delay before a copy round. It doubles for as long as rounds leave blobs with one copy. */
+export const REPAIR_RETRY_MIN_MS = 1000;
+export const REPAIR_RETRY_MAX_MS = 60_000;
+/** Nodes besides the recorded holders that are considered when a download fails. */
+export const OTHER_NODES_LISTED_MAX = 100;

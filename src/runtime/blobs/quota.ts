@@ -17,6 +17,15 @@ export function recentMsOf({ init }: NodeContext): number {
   return init.storage?.blobRecentMs ?? RECENT_MS;
 }
 
+export function retentionMsOf({ init }: NodeContext): number {
+  return init.blobRetentionMs ?? BLOB_RETENTION_MS;
+}
+
+/** @param ageMs the time since the run of a blob ended; 0 for a live run, whose blobs never expire. */
+export function isWithinRetention(ageMs: number, retentionMs: number): boolean {
+  return ageMs === 0 || ageMs < retentionMs;
+}
+
 /** Makes room on the disk for blobs that are about to come. */
 export interface BlobRoom {
   /**
@@ -29,4 +38,6 @@ export interface BlobRoom {
    * again.
    */
   readonly squeeze: (bytes: number, done: (freed: boolean) => void) => void;
+  /** Reports how many more bytes a repair may store. */
+  readonly spare: (done: (bytes: number) => void) => void;
 }

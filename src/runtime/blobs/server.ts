@@ -26,8 +26,8 @@ export interface ServerInit {
   readonly store: BlobStore;
   readonly rate: RateLimit;
   readonly send: (to: NodeId, message: BlobMessage) => boolean;
-  /** Size of the blob if this chunk of it is here, else undefined. */
-  readonly size: (cid: Cid, chunk: number) => number | undefined;
+  /** Size of the blob if this chunk of it is here, else undefined. Asking counts as a use, except for a repair. */
+  readonly size: (cid: Cid, chunk: number, repair: boolean) => number | undefined;
   /** Called when a blob that should be here could not be read. */
   readonly unread: (cid: Cid) => void;
   /** The manifest of a blob that is still being fetched: it is in memory only. */
@@ -91,7 +91,10 @@ export class BlobServer {
     return this.#sentBytes;
   }
 
-  wanted(from: NodeId, { id, cid, chunk, zstd }: Extract<BlobMessage, { type: 'want' }>): void {
+  wanted(
+    from: NodeId,
+    { id, cid, chunk, zstd, repair = false }: Extract<BlobMessage, { type: 'want' }>,
+  ): void {
     const { send, size, store } = this.#init;
     if (this.#isBusy(from)) return void send(from, { type: 'refuse', id, reason: 'busy' });
     if (chunk < 0) {
@@ -109,7 +112,7 @@ export class BlobServer {
       };
       if (known !== undefined)
         return this.#add({ ...manifest, total: known.byteLength, whole: known });
-      const bytes = size(cid, 0);
+      const bytes = size(cid, 0, repair);
       if (bytes === undefined || !needsManifest(bytes))
         return void send(from, { type: 'refuse', id, reason: 'gone' });
       return this.#add({
@@ -119,7 +122,7 @@ export class BlobServer {
         load: (done) => store.manifest(cid, (_error, read) => done(read)),
       });
     }
-    const bytes = size(cid, chunk);
+    const bytes = size(cid, chunk, repair);
     const start = chunk * BLOB_CHUNK_BYTES;
     if (bytes === undefined || (start >= bytes && start > 0))
       return void send(from, { type: 'refuse', id, reason: 'gone' });
@@ -137,13 +140,16 @@ export class BlobServer {
     });
   }
 
-  wantedPack(from: NodeId, { id, cids, zstd }: Extract<BlobMessage, { type: 'wantPack' }>): void {
+  wantedPack(
+    from: NodeId,
+    { id, cids, zstd, repair = false }: Extract<BlobMessage, { type: 'wantPack' }>,
+  ): void {
     if (this.#isBusy(from))
       return void this.#init.send(from, { type: 'refuse', id, reason: 'busy' });
     const files: Packed[] = [];
     let bytes = 0;
     for (const cid of cids) {
-      const size = this.#init.size(cid, 0) ?? 'absent';
+      const size = this.#init.size(cid, 0, repair) ?? 'absent';
       const fits = typeof size === 'number' && size <= PACK_FILE_BYTES_MAX;
       if (fits && bytes + size > PACK_ANSWER_BYTES_MAX) break;
       bytes += fits ? size : 0;

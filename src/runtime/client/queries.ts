@@ -13,6 +13,7 @@ import { drained, type Slice } from '../../core/lib/slice.ts';
 import type { Json, RunPhase, RunSpec } from '../../core/cell/types.ts';
 import { SkeinError } from '../../errors.ts';
 import { answerNeeds } from '../blobs/needs.ts';
+import { blobHolders } from '../blobs/offline-holders.ts';
 import { queueExplanation } from './queue-groups.ts';
 import { queueView } from './queue-view.ts';
 import { activity, type Leaders } from './activity.ts';
@@ -20,7 +21,7 @@ import { begunOf, moduleExecutions } from './executions.ts';
 import { moduleExplanation, runExplanation } from './explanations.ts';
 import { placeClaims, type CarriedClaim } from '../../core/cell/carried-claims.ts';
 import { NAMES_LISTED_MAX } from '../limits.ts';
-import type { Fence, NodeId } from '../../core/lib/ids.ts';
+import type { Cid, Fence, NodeId } from '../../core/lib/ids.ts';
 import type { Progress } from '../../ports/executor.ts';
 import type { RunListOptions } from '../api.ts';
 import { runProgress } from '../progress/view.ts';
@@ -73,6 +74,8 @@ export function* answerInSlices(
   }
   if (query === 'nodeLoss' && typeof argument === 'string')
     return plain(yield* workLoss(state, argument as NodeId, slice));
+  if (query === 'blobHolders' && typeof argument === 'string')
+    return yield* blobHolders(state, argument as Cid, slice);
   return answerAtOnce(state, context, query, argument);
 }
 

@@ -36,6 +36,10 @@ export class ToldCell {
     return { live, finished };
   }
 
+  replication(cell: CellId | ''): Answer['replication'] {
+    return this.#of(cell)?.replication;
+  }
+
   #of(cell: CellId | ''): Answer | undefined {
     return this.#answer?.cell === cell ? this.#answer : undefined;
   }

@@ -35,6 +35,7 @@ import { CheckpointIntake } from './checkpoint-intake.ts';
 import { Confirmations } from './confirmations.ts';
 import type { CopyEnd, CopyRequests } from '../blobs/copy-requests.ts';
 import {
+  COPIES,
   COPIES_ASKED_MAX,
   COPIES_LOOKED_MAX,
   COPIES_TICK_MS,
@@ -48,9 +49,6 @@ import {
 } from '../blobs/limits.ts';
 import { LooseCopies } from './loose-copies.ts';
 import { rankedNodes } from '../blobs/ranked-nodes.ts';
-
-/** How many nodes shall have each file of a live run. */
-const COPIES = 2;
 
 export interface CopiesInit {
   readonly context: NodeContext;
@@ -206,7 +204,7 @@ export class Copies {
   nodeCame(node: NodeId): void {
     this.#leaving.delete(node);
     this.#stay = undefined;
-    if (this.#staying().size <= COPIES) this.#each((module) => this.#consider(module));
+    if (this.staying().size <= COPIES) this.#each((module) => this.#consider(module));
     this.#loose.nodeCame();
   }
 
@@ -244,7 +242,7 @@ export class Copies {
     const leaving = this.#leaving.get(node) ?? this.#begins(node);
     leaving.askedAt = this.#init.context.now();
     const { last } = leaving;
-    const stay = this.#staying();
+    const stay = this.staying();
     for (const module of last) {
       if (
         stay.size === 0 ||
@@ -273,7 +271,7 @@ export class Copies {
    */
   couldKeep(node: NodeId, order = (nodes: NodeId[]): NodeId[] => nodes): NodeId[] {
     const now = this.#init.context.now();
-    const others = order([...this.#staying()].filter((other) => other !== node));
+    const others = order([...this.staying()].filter((other) => other !== node));
     const isFull = (other: NodeId): number => ((this.#fullUntil.get(other) ?? 0) > now ? 1 : 0);
     return others.toSorted((a, b) => isFull(a) - isFull(b)).slice(0, UNABLE_MAX);
   }
@@ -320,7 +318,8 @@ export class Copies {
     return short;
   }
 
-  #staying(): ReadonlySet<NodeId> {
+  /** Nodes that have a session and are not about to leave. */
+  staying(): ReadonlySet<NodeId> {
     this.#stay ??= new Set(
       [...this.#init.state().sessionOfNode.keys()].filter((node) => !this.#leaving.has(node)),
     );
@@ -344,7 +343,7 @@ export class Copies {
       !this.#isHandedOver(module)
     )
       return false;
-    const stay = this.#staying();
+    const stay = this.staying();
     const wanted = Math.min(isWanted ? COPIES : 1, stay.size);
     const holders =
       came.size === 0 ? module.holders : [...new Set([...module.holders, ...came.keys()])];
@@ -428,7 +427,7 @@ export class Copies {
 
   /** The next node to ask for a copy. Nodes without room come last. */
   #candidate({ module, restUntil }: Short, now: number): NodeId | undefined {
-    const stay = [...this.#staying()];
+    const stay = [...this.staying()];
     const nodes = stay.filter(
       (node) => !module.holders.includes(node) && (restUntil.get(node) ?? 0) <= now,
     );

@@ -25,6 +25,8 @@ import { Planning } from './planning.ts';
 import { judged } from './exhausted.ts';
 import { isOfAnother, reconcile, waitingForCopies } from './reconcile.ts';
 import type { Replica } from '../member/replica.ts';
+import type { Replication } from '../api.ts';
+import { Repair, type RepairInit } from './repair/repair.ts';
 import { ResultIntake } from './result-intake.ts';
 import { Retirement } from './retirement.ts';
 import { Reuse } from './reuse.ts';
@@ -40,6 +42,7 @@ export interface LeaderHooks {
   /** Voters and where to reach them, for workers that lose this leader. */
   contacts(): readonly Contact[];
   readonly requests: Pick<CopyRequests, 'ask'>;
+  readonly inventory: RepairInit['inventory'];
   hint(): LeaderHint;
 }
 
@@ -52,6 +55,7 @@ export class Leader {
   readonly #deadlines = new ClaimDeadlines();
   readonly #computing: ComputingNodes;
   readonly #copies: Copies;
+  readonly #repair: Repair;
   readonly #retirement: Retirement;
   readonly #rivals: Rivals;
   readonly #reuse: Reuse;
@@ -108,6 +112,15 @@ export class Leader {
           : replica.propose(command),
       stamp: () => replica.stamp(),
     });
+    this.#repair = new Repair({
+      context,
+      inventory: hooks.inventory,
+      state: () => replica.state,
+      targets: () => this.#copies.staying(),
+      ageOf: (finishedAt) => replica.ages.of(finishedAt),
+      propose: (command) => replica.propose(command),
+      stamp: () => replica.stamp(),
+    });
     this.#retirement = new Retirement(replica);
     this.#rivals = new Rivals(context, replica);
     this.#reuse = new Reuse((claims) =>
@@ -148,6 +161,12 @@ export class Leader {
     this.#conditions.stop();
     this.#rivals.stop();
     this.#copies.stop();
+    this.#repair.stop();
+  }
+
+  /** How many retained files lack a second copy; undefined while members of an earlier version take part. */
+  get replication(): Replication | undefined {
+    return this.#repair.replication;
   }
 
   /** Nodes that get few modules or none, since those fail there. */
@@ -173,6 +192,7 @@ export class Leader {
   }
 
   #onEvent(event: CellEvent): void {
+    this.#repair.onEvent(event);
     switch (event.type) {
       case 'sessionOpened':
         this.sessions.open(this.#state, event.session, this.#context.now());
@@ -262,6 +282,9 @@ export class Leader {
         const items = message.items.map((item) => judged(this.#state, item));
         this.#results.add(items, (verdicts) => {
           this.#copies.heardOf(message.items);
+          // The log of an execution that was stopped is kept without any event.
+          for (const { run, module, outcome } of message.items)
+            if (outcome.log !== undefined) this.#repair.changed(run, module);
           const nodes = verdicts.includes('needCopies') ? this.#copies.couldKeep(from) : [];
           this.#context.sendWork(from, {
             type: 'resultsReply',
@@ -310,9 +333,11 @@ export class Leader {
     if (known) {
       this.#heard(session);
       this.sessions.told(session, message, this.#context.now());
+      this.#repair.lostBlobs(from, message.lostBlobs ?? 0);
       if (message.wall > 0) session.clockAheadMs = message.wall - this.#context.ports.clock.wall();
       this.planning.planSoon();
     }
+    const { replication } = this;
     this.#context.sendWork(from, {
       type: 'keepaliveReply',
       cell: this.#replica.cell,
@@ -326,6 +351,7 @@ export class Leader {
       voters: this.#replica.config.voters.length,
       live: this.#state.runs.size - this.#state.finished.size,
       finished: this.#state.finished.size,
+      ...(replication && { replication }),
     });
   }
 
@@ -435,6 +461,7 @@ export class Leader {
     this.planning.tick(stamp);
     this.#retirement.tick(now);
     this.#rivals.tick(now);
+    this.#repair.tick(now);
   }
 
   #expire(session: SoftSession, reason: 'silent' | 'socket' | 'left'): void {
@@ -487,7 +514,7 @@ export class Leader {
    * @returns how many modules still have their files on this node only.
    */
   handOver(node: NodeId): number {
-    return this.#copies.handOver(node);
+    return Math.max(this.#copies.handOver(node), this.#repair.handOver(node));
   }
 
   /** Ends the session of a node that leaves. */

@@ -28,6 +28,7 @@ import type { NodeContext } from '../context.ts';
 import type { Routine } from '../routine.ts';
 import type { CopyRequests } from '../blobs/copy-requests.ts';
 import {
+  COPIES,
   COPIES_TICK_MS,
   LOGS_SETTLE_MS,
   LOOSE_AGAIN_MS,
@@ -37,9 +38,6 @@ import {
   LOOSE_TRIES_MAX,
 } from '../blobs/limits.ts';
 import { rankedNodes } from '../blobs/ranked-nodes.ts';
-
-/** How many nodes shall have each of these files while the run lives. */
-const COPIES = 2;
 
 export interface LooseCopiesInit {
   readonly context: NodeContext;

@@ -77,8 +77,9 @@ export class Logs {
   }
 
   readonly #readBlob: FollowerInit['readBlob'] = ({ cid }, from, length, done) => {
-    this.#hooks.blobs().fetch(cid, (error) => {
-      if (error !== undefined) done(error);
+    const blobs = this.#hooks.blobs();
+    blobs.fetch(cid, (error) => {
+      if (error !== undefined) blobs.explain(error, done);
       else this.#context.ports.blobs.read(cid, from, length, done);
     });
   };

@@ -35,6 +35,8 @@ export interface WorkerHooks
   extends Omit<DeliveriesHooks, 'send' | 'waits' | 'isCongested'>, ExecutionsHooks {
   readonly inputs: Pick<InputGate, 'start' | 'cancel' | 'fenced' | 'fetching'>;
   receiveBytesPerSecond(): number;
+  /** How many blobs this node has evicted, deleted or found damaged since it started. */
+  lostBlobs(): number;
   /** Takes in where the leader is, as another node says. */
   hinted(hint: LeaderHint): void;
   /** The leader answered a keepalive. */
@@ -303,6 +305,7 @@ export class Worker {
     const running = this.#executions.claims();
     const slots = this.#executions.slotsOffered(now);
     const cell = this.#cell;
+    const lostBlobs = this.#hooks.lostBlobs();
     this.#executions.askForSpecs();
     this.#context.sendWork(this.#leader, {
       type: 'keepalive',
@@ -316,6 +319,7 @@ export class Worker {
       awaitingCopies: this.results.awaitingCopies(),
       fetching: this.#hooks.inputs.fetching(),
       wall: Math.max(0, Math.round(this.#context.ports.clock.wall())),
+      ...(lostBlobs > 0 && { lostBlobs }),
     });
   }
 

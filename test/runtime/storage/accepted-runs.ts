@@ -14,6 +14,7 @@ import { scanSegment } from '../../../src/runtime/storage/scan.ts';
 import { imageReader, SimDisk } from '../../../sim/disk.ts';
 import { capabilities, module, spec } from '../../core/cell/cells.ts';
 import { FakeContext } from '../fake-context.ts';
+import { noInventory } from '../no-inventory.ts';
 
 export type Image = ReadonlyMap<string, Uint8Array>;
 
@@ -27,6 +28,7 @@ export function hostOf(context: NodeContext): CellHost {
     knownNode: () => undefined,
     checkSuspended: () => undefined,
     requests: { ask: () => () => undefined },
+    inventory: noInventory,
     worksFor: () => true,
   });
 }

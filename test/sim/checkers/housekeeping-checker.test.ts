@@ -42,7 +42,7 @@ class Story {
       phase,
       finishedAt,
       spec: { bundles: {} },
-      modules: [{ outcome: { files: { o: files } }, checkpoint: null }],
+      modules: [{ outcome: { files: { o: files } }, checkpoint: null, executions: [] }],
     };
     this.node.state.runs.set(number, run as unknown as RunRecord);
   }

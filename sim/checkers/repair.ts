@@ -1,0 +1,81 @@
+/**
+ * L13: after the last fault, every artifact, log and submitted file of a retained run that a healthy
+ * node has is soon on a second disk.
+ */
+import { broughtFiles } from '../../src/core/cell/files.ts';
+import type { CellState } from '../../src/core/cell/state.ts';
+import type { Cid } from '../../src/core/lib/ids.ts';
+import { decodeTree } from '../../src/protocol/tree-codec.ts';
+import type { Cluster } from '../cluster.ts';
+import type { Core } from '../core-heal.ts';
+import { isWrong } from '../files.ts';
+import type { SimNode } from '../sim-node.ts';
+
+/** The grace after a loss, the longest delay between two copy rounds, and a few fetches that fail. */
+const REPAIRED_MS = 120_000;
+const STEP_MS = 500;
+
+interface Retained {
+  readonly cid: Cid;
+  readonly kind: string;
+  readonly owner: string;
+}
+
+/** Runs the cluster until everything has two copies, or reports what has not. */
+export function demandRepair(cluster: Cluster, core: Pick<Core, 'nodes' | 'broken'>): void {
+  // With a short retention, files expire before a repair could be demanded.
+  if (cluster.violation !== undefined || cluster.init.blobRetentionMs !== undefined) return;
+  if (core.nodes.length < 2) return;
+  const slow = [...core.broken].filter(([, how]) => how === 'slow').map(([node]) => node);
+  const alive = [...core.nodes, ...slow];
+  let problem = '';
+  const isRepaired = (): boolean => {
+    const state = cluster.leader(alive)?.replica?.state;
+    problem = state === undefined ? 'nobody leads' : singleCopyIn(state, core.nodes, alive);
+    return problem === '';
+  };
+  if (!cluster.runUntil(isRepaired, REPAIRED_MS, STEP_MS) && cluster.violation === undefined)
+    cluster.report('L13', `${REPAIRED_MS} ms after all runs ended, ${problem}`);
+}
+
+/** @returns a description of the first file with only one copy, or ''. */
+function singleCopyIn(
+  state: CellState,
+  healthy: readonly SimNode[],
+  alive: readonly SimNode[],
+): string {
+  for (const { cid, kind, owner } of retainedIn(state))
+    for (const source of healthy) {
+      if (!isSound(source, cid)) continue;
+      const listed = kind === 'tree' ? decodeTree(source.blobs.whole.get(cid)!.bytes) : [];
+      const cids = [cid, ...listed.map((file) => file.cid)];
+      if (!cids.every((one) => isSound(source, one))) continue;
+      if (!alive.some((other) => other !== source && cids.every((one) => countsAsCopy(other, one))))
+        return `only ${source.name} has the ${kind} ${cid} of ${owner}`;
+      break;
+    }
+  return '';
+}
+
+function isSound({ blobs }: SimNode, cid: Cid): boolean {
+  return blobs.whole.has(cid) && !isWrong(blobs, cid);
+}
+
+/** A copy that a fault took or changed counts only until its node notices. */
+function countsAsCopy(node: SimNode, cid: Cid): boolean {
+  if (isSound(node, cid) && node.blobs.whole.get(cid)!.loose !== true) return true;
+  return node.blobs.harmed.has(cid) && node.runtime?.blobs.get(cid) !== undefined;
+}
+
+function* retainedIn({ runs }: CellState): Generator<Retained> {
+  for (const { spec, modules, shortId } of runs.values()) {
+    for (const { cid, kind } of broughtFiles(spec)) yield { cid, kind, owner: `run ${shortId}` };
+    for (const { index, outcome, executions, checkpoint } of modules) {
+      const owner = `module ${index} of run ${shortId}`;
+      for (const { cid, kind } of Object.values(outcome?.files ?? {})) yield { cid, kind, owner };
+      if (checkpoint !== null) yield { ...checkpoint.files, owner };
+      for (const log of [outcome?.log, ...executions.map((execution) => execution.log)])
+        if (log) yield { cid: log.cid, kind: 'log', owner };
+    }
+  }
+}

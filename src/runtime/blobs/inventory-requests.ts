@@ -1,0 +1,159 @@
+/**
+ * Asks other nodes which blobs they have, or to fetch those that they lack. A request is repeated
+ * until its final answer arrives, and fails when the node is silent or makes no progress.
+ */
+import type { BlobRef } from '../../core/cell/files.ts';
+import type { Cid, NodeId } from '../../core/lib/ids.ts';
+import { INVENTORY_LEVEL, type BlobMessage } from '../../protocol/blob-codec.ts';
+import { INVENTORY_BLOBS_MAX } from '../../protocol/limits.ts';
+import type { NodeContext } from '../context.ts';
+import { run, wait, type Flow } from '../flow.ts';
+import type { Routine } from '../routine.ts';
+import { COPY_ANSWER_MS, COPY_ASK_AGAIN_MS, INVENTORY_STALL_MS } from './limits.ts';
+
+export type InventoryRequest = Extract<BlobMessage, { type: 'inventory' }>;
+export type InventoryReply = Extract<BlobMessage, { type: 'inventoryReply' }>;
+export type InventoryBlob = InventoryRequest['blobs'][number];
+
+/** What a node has of the blobs that it was asked about, and what more it could take. */
+export interface Stock extends Pick<InventoryReply, 'spareBytes' | 'retentionMs'> {
+  /** The blobs that are complete and durable there, by `keyOf`. */
+  readonly has: ReadonlySet<string>;
+}
+
+/** The same CID may be both a plain file and a list, which is complete only with its files. */
+export function keyOf({ cid, tree }: BlobRef): string {
+  return tree ? `${cid}/` : cid;
+}
+
+interface Pending {
+  readonly node: NodeId;
+  readonly request: InventoryRequest;
+  readonly done: (reply: InventoryReply | undefined) => void;
+  progress: number;
+  sentAt: number;
+  heardAt: number;
+  movedAt: number;
+}
+
+export class InventoryRequests {
+  readonly #context: NodeContext;
+  readonly #pending = new Map<number, Pending>();
+  readonly #repeats: Routine;
+  #lastId: number | undefined;
+
+  constructor(context: NodeContext) {
+    this.#context = context;
+    this.#repeats = context.routine(
+      () => COPY_ASK_AGAIN_MS / 2,
+      () => this.#repeat(),
+    );
+  }
+
+  /** Whether the node is connected and runs a version that understands these requests. */
+  canAsk(node: NodeId): boolean {
+    const { self, level, ports } = this.#context;
+    const theirs = node === self ? level : ports.transport.levelOf(node);
+    return Math.min(level, theirs) >= INVENTORY_LEVEL;
+  }
+
+  /**
+   * @param source the node from which missing blobs are fetched first; '' fetches nothing.
+   * @returns undefined when the node did not answer.
+   */
+  *ask(
+    node: NodeId,
+    blobs: readonly InventoryBlob[],
+    source: NodeId | '' = '',
+  ): Flow<Stock | undefined> {
+    const has = new Set<string>();
+    for (let from = 0; ; from += INVENTORY_BLOBS_MAX) {
+      const part = blobs.slice(from, from + INVENTORY_BLOBS_MAX);
+      const reply = yield* wait<InventoryReply | undefined>((done) =>
+        this.#begin(node, part, source, done),
+      );
+      if (reply === undefined) return undefined;
+      for (const position of reply.has) if (position < part.length) has.add(keyOf(part[position]!));
+      if (from + INVENTORY_BLOBS_MAX >= blobs.length)
+        return { has, spareBytes: reply.spareBytes, retentionMs: reply.retentionMs };
+    }
+  }
+
+  /** @returns those of the blobs that no connected node reports to have. */
+  *unseen(cids: readonly Cid[]): Flow<readonly Cid[]> {
+    const unseen = new Set(cids);
+    const blobs = cids.map((cid) => ({ cid, tree: false, size: 0, ageMs: 0 }));
+    const peers = cids.length === 0 ? [] : this.#context.ports.transport.peers();
+    let left = peers.length;
+    // A slow node is not waited for once the others have all blobs between them.
+    if (left > 0)
+      yield* wait((done) => {
+        for (const peer of peers)
+          run(this.ask(peer, blobs), {
+            wanted: () => unseen.size > 0,
+            done: (stock) => {
+              for (const cid of stock?.has ?? []) unseen.delete(cid as Cid);
+              if (--left === 0 || unseen.size === 0) done();
+            },
+          });
+      });
+    return [...unseen];
+  }
+
+  answered(from: NodeId, reply: InventoryReply): void {
+    const pending = this.#pending.get(reply.id);
+    if (pending?.node !== from) return;
+    if (reply.done) return this.#end(pending, reply);
+    pending.heardAt = this.#context.now();
+    if (reply.progress !== pending.progress) pending.movedAt = pending.heardAt;
+    pending.progress = reply.progress;
+  }
+
+  peerDown(peer: NodeId): void {
+    for (const pending of this.#pending.values()) if (pending.node === peer) this.#end(pending);
+  }
+
+  #begin(
+    node: NodeId,
+    blobs: readonly InventoryBlob[],
+    source: NodeId | '',
+    done: Pending['done'],
+  ): void {
+    const now = this.#context.now();
+    const id = (this.#lastId = (this.#lastId ?? this.#context.firstId()) + 1);
+    const pending: Pending = {
+      node,
+      request: { type: 'inventory', id, blobs, source },
+      done,
+      progress: 0,
+      sentAt: now,
+      heardAt: now,
+      movedAt: now,
+    };
+    this.#pending.set(id, pending);
+    this.#repeats.wake();
+    if (!this.#send(pending)) this.#context.defer(() => this.#end(pending));
+  }
+
+  #send({ node, request }: Pending): boolean {
+    return this.canAsk(node) && this.#context.sendBlob(node, request);
+  }
+
+  #end({ request, done }: Pending, reply?: InventoryReply): void {
+    if (this.#pending.delete(request.id)) done(reply);
+  }
+
+  /** @returns whether any request is still pending. */
+  #repeat(): boolean {
+    const now = this.#context.now();
+    for (const pending of this.#pending.values()) {
+      if (now - pending.heardAt >= COPY_ANSWER_MS || now - pending.movedAt >= INVENTORY_STALL_MS)
+        this.#end(pending);
+      else if (now - pending.sentAt >= COPY_ASK_AGAIN_MS) {
+        pending.sentAt = now;
+        if (!this.#send(pending)) this.#end(pending);
+      }
+    }
+    return this.#pending.size > 0;
+  }
+}

@@ -1,0 +1,213 @@
+/**
+ * Answers which blobs are complete and durable on this node. When the request names a source, the
+ * missing ones are fetched first: at a limited rate, and only into space that is free.
+ */
+import type { BlobFile } from '../../core/cell/types.ts';
+import type { Cid, NodeId } from '../../core/lib/ids.ts';
+import { BLOB_CHUNK_BYTES, INVENTORY_BLOBS_MAX } from '../../protocol/limits.ts';
+import type { NodeContext } from '../context.ts';
+import { all, attempt, run, wait, type Flow } from '../flow.ts';
+import type { Routine } from '../routine.ts';
+import type { Blobs } from './blobs.ts';
+import type { InventoryBlob, InventoryRequest } from './inventory-requests.ts';
+import {
+  COPY_ANSWER_MS,
+  INVENTORY_CACHED_MS,
+  INVENTORY_JOBS_MAX,
+  REPAIR_FAILURES_MAX,
+} from './limits.ts';
+import { isWithinRetention, retentionMsOf } from './quota.ts';
+import { readTree } from './read-tree.ts';
+
+/** A request in progress. It is abandoned when its sender stops repeating it. */
+interface Job {
+  askedAt: number;
+  /** Counts finished steps, so that the sender sees progress. */
+  steps: number;
+  /** Groups of blobs that could not be fetched. */
+  failures: number;
+  /** Fetches in progress. Calling the function cancels one. */
+  readonly fetching: Map<Cid, () => void>;
+}
+
+type Missing = Pick<InventoryBlob, 'cid' | 'size' | 'ageMs'>;
+
+export class Inventory {
+  readonly #context: NodeContext;
+  readonly #blobs: Blobs;
+  readonly #jobs = new Map<string, Job>();
+  readonly #expiry: Routine;
+  /**
+   * Lists whose files were all found intact, and those files. Thousands of runs may share most of
+   * their source files, which are checked once this way.
+   */
+  #cache = { lists: new Set<Cid>(), files: new Set<Cid>(), removals: 0, until: 0 };
+
+  constructor(context: NodeContext, blobs: Blobs) {
+    this.#context = context;
+    this.#blobs = blobs;
+    this.#expiry = context.routine(
+      () => COPY_ANSWER_MS,
+      () => this.#dropAbandoned(),
+    );
+  }
+
+  receive(from: NodeId, request: InventoryRequest): void {
+    const key = `${from} ${request.id}`;
+    const reply = (progress: number, result?: { has: number[]; spareBytes: number }): void =>
+      void this.#context.sendBlob(from, {
+        type: 'inventoryReply',
+        id: request.id,
+        done: result !== undefined,
+        progress,
+        has: result?.has ?? [],
+        spareBytes: wholeNumber(result?.spareBytes ?? 0),
+        retentionMs: wholeNumber(retentionMsOf(this.#context)),
+      });
+    const known = this.#jobs.get(key);
+    if (known !== undefined) {
+      known.askedAt = this.#context.now();
+      return reply(this.#progressOf(known));
+    }
+    if (this.#jobs.size >= INVENTORY_JOBS_MAX) return reply(0);
+    const job: Job = { askedAt: this.#context.now(), steps: 0, failures: 0, fetching: new Map() };
+    this.#jobs.set(key, job);
+    this.#expiry.wake();
+    run(this.#answer(job, request), {
+      wanted: () => this.#jobs.get(key) === job && !this.#context.stopped,
+      done: (result) => {
+        this.#jobs.delete(key);
+        reply(job.steps, result);
+      },
+    });
+  }
+
+  #progressOf({ steps, fetching }: Job): number {
+    let progress = steps;
+    for (const cid of fetching.keys()) progress += this.#blobs.progress(cid)?.bytesHere ?? 0;
+    return progress;
+  }
+
+  /** @returns whether any job is left. */
+  #dropAbandoned(): boolean {
+    for (const [key, { askedAt, fetching }] of this.#jobs) {
+      if (this.#context.now() - askedAt < 2 * COPY_ANSWER_MS) continue;
+      this.#jobs.delete(key);
+      for (const cancel of fetching.values()) cancel();
+    }
+    return this.#jobs.size > 0;
+  }
+
+  *#answer(job: Job, { blobs, source }: InventoryRequest) {
+    if (source !== '') yield* this.#fetchMissing(job, blobs, source);
+    const intact = yield* all(blobs.map(({ cid }) => this.#isIntact(cid)));
+    const has: number[] = [];
+    for (const [position, { cid, tree }] of blobs.entries())
+      if (intact[position] === true && (!tree || (yield* this.#hasFilesOf(job, cid))))
+        has.push(position);
+    return { has, spareBytes: yield* this.#spareBytes() };
+  }
+
+  #spareBytes(): Flow<number> {
+    return wait((done) => this.#blobs.room.spare(done));
+  }
+
+  #isIntact(cid: Cid): Flow<boolean> {
+    return wait((done) => this.#blobs.confirm(cid, done));
+  }
+
+  *#filesOf(list: Cid): Flow<readonly BlobFile[] | Error> {
+    return yield* attempt((done) => readTree(this.#context, this.#blobs, list, done));
+  }
+
+  *#hasFilesOf(job: Job, list: Cid): Flow<boolean> {
+    const { removals } = this.#blobs;
+    const now = this.#context.now();
+    if (this.#cache.removals !== removals || this.#cache.until <= now)
+      this.#cache = {
+        lists: new Set(),
+        files: new Set(),
+        removals,
+        until: now + INVENTORY_CACHED_MS,
+      };
+    const cache = this.#cache;
+    if (cache.lists.has(list)) return true;
+    const files = yield* this.#filesOf(list);
+    job.steps++;
+    if (files instanceof Error) return false;
+    const unchecked = files.map(({ cid }) => cid).filter((cid) => !cache.files.has(cid));
+    for (let from = 0; from < unchecked.length; from += INVENTORY_BLOBS_MAX) {
+      const cids = unchecked.slice(from, from + INVENTORY_BLOBS_MAX);
+      const intact = yield* all(cids.map((cid) => this.#isIntact(cid)));
+      job.steps++;
+      for (const [at, cid] of cids.entries()) if (intact[at] === true) cache.files.add(cid);
+      if (intact.includes(false)) return false;
+    }
+    cache.lists.add(list);
+    return true;
+  }
+
+  *#fetchMissing(job: Job, blobs: readonly InventoryBlob[], source: NodeId): Flow {
+    const retentionMs = retentionMsOf(this.#context);
+    const wanted = blobs.filter(({ ageMs }) => isWithinRetention(ageMs, retentionMs));
+    // The size of a list is that of its files, which are counted when they are fetched.
+    const roots = wanted.map((blob) => (blob.tree ? { ...blob, size: 0 } : blob));
+    yield* this.#fetchInGroups(job, roots, source);
+    for (const { cid, tree, ageMs } of wanted) {
+      if (!tree || this.#blobs.get(cid) === undefined) continue;
+      const files = yield* this.#filesOf(cid);
+      job.steps++;
+      if (files instanceof Error) continue;
+      const members = files.map((file) => ({ cid: file.cid, size: file.size, ageMs }));
+      yield* this.#fetchInGroups(job, members, source);
+    }
+  }
+
+  /** Fetches small blobs together, so that they come in packs, and large ones alone. */
+  *#fetchInGroups(job: Job, blobs: readonly Missing[], source: NodeId): Flow {
+    const group = new Map<Cid, Missing>();
+    let bytes = 0;
+    for (const blob of blobs) {
+      if (this.#blobs.get(blob.cid) !== undefined || group.has(blob.cid)) continue;
+      if (group.size === INVENTORY_BLOBS_MAX || bytes + blob.size > BLOB_CHUNK_BYTES) {
+        yield* this.#fetchGroup(job, [...group.values()], bytes, source);
+        group.clear();
+        bytes = 0;
+      }
+      group.set(blob.cid, blob);
+      bytes += blob.size;
+    }
+    yield* this.#fetchGroup(job, [...group.values()], bytes, source);
+  }
+
+  *#fetchGroup(job: Job, group: readonly Missing[], bytes: number, source: NodeId): Flow {
+    if (group.length === 0 || job.failures >= REPAIR_FAILURES_MAX) return;
+    // A blob of several chunks is limited chunk by chunk while it is fetched.
+    if (bytes <= BLOB_CHUNK_BYTES) yield* this.#throttle(bytes);
+    if ((yield* this.#spareBytes()) < Math.max(1, bytes)) return;
+    const errors = yield* all(group.map((blob) => this.#fetch(job, blob, source)));
+    if (errors.some((error) => error !== undefined)) job.failures++;
+  }
+
+  *#throttle(bytes: number): Flow {
+    for (;;) {
+      const delayMs = this.#blobs.repairRate.take(this.#context.now(), bytes);
+      if (delayMs === 0) return;
+      yield* wait((done) => void this.#context.after(Math.ceil(delayMs), done));
+    }
+  }
+
+  *#fetch(job: Job, { cid, ageMs }: Missing, source: NodeId): Flow<Error | undefined> {
+    const error = yield* wait<Error | undefined>((done) =>
+      job.fetching.set(cid, this.#blobs.fetchForRepair(cid, ageMs, source, done)),
+    );
+    job.fetching.delete(cid);
+    job.steps++;
+    return error;
+  }
+}
+
+/** Space and retention may be unlimited, which a message cannot say. */
+function wholeNumber(value: number): number {
+  return Math.floor(Math.min(Math.max(0, value), Number.MAX_SAFE_INTEGER));
+}

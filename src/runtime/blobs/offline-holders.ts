@@ -1,0 +1,86 @@
+/** Explains a failed download by naming the offline nodes that hold the file, or may hold it. */
+import type { CellState } from '../../core/cell/state.ts';
+import type { Json } from '../../core/cell/types.ts';
+import type { Cid, NodeId } from '../../core/lib/ids.ts';
+import type { Slice } from '../../core/lib/slice.ts';
+import { listed, nodeName } from '../../core/plan/explain-words.ts';
+import { isSkeinError, SkeinError } from '../../errors.ts';
+import type { NodeContext } from '../context.ts';
+import { OTHER_NODES_LISTED_MAX } from './limits.ts';
+import { retainedBy } from './retained.ts';
+
+type NamedNode = { readonly nodeId: NodeId; readonly name: string };
+
+/** The answer to the query `blobHolders`. */
+type Holders = {
+  /** Nodes that the log records as having the blob. */
+  readonly holders: readonly NamedNode[];
+  /**
+   * Other nodes of the cluster, the most recently started first. The log does not record who has
+   * second copies of logs, submitted files, or the files that a list names.
+   */
+  readonly others: readonly NamedNode[];
+};
+
+/** Steps (`Slice`) for listing the blobs of one module. */
+const MODULE_STEPS = 10;
+
+export function* blobHolders(
+  state: CellState,
+  cid: Cid,
+  slice: Slice,
+): Generator<undefined, Holders> {
+  const holders = new Set<NodeId>();
+  for (const run of state.runs.values())
+    for (const { index } of run.modules) {
+      if (slice.spent(MODULE_STEPS)) yield undefined;
+      for (const blob of retainedBy(run, index))
+        if (blob.cid === cid) for (const node of blob.holders) holders.add(node);
+    }
+  const named = (nodeId: NodeId): NamedNode => ({ nodeId, name: nodeName(state, nodeId) });
+  const others = [...state.nodeNames.keys()].filter((node) => !holders.has(node)).toReversed();
+  const hasSession = (node: NodeId): number => Number(state.sessionOfNode.has(node));
+  return {
+    holders: [...holders].map(named),
+    others: others
+      .toSorted((a, b) => hasSession(a) - hasSession(b))
+      .slice(0, OTHER_NODES_LISTED_MAX)
+      .map(named),
+  };
+}
+
+/** @param done gets a BLOB_NOT_FOUND that names the offline nodes, or `error` when there are none. */
+export function nameOfflineHolders(
+  context: NodeContext,
+  read: (query: string, argument: Json, done: (error?: Error, answer?: Json) => void) => void,
+  error: Error,
+  done: (error: Error) => void,
+): void {
+  if (!isSkeinError(error, 'BLOB_NOT_FOUND')) return done(error);
+  const { cid } = error.data;
+  if (typeof cid !== 'string') return done(error);
+  read('blobHolders', cid, (_failure, answer) => {
+    // A leader of an earlier version does not know the query.
+    const { holders, others } = (answer ?? {}) as Partial<Holders>;
+    const offline = (nodes: unknown): string[] =>
+      (Array.isArray(nodes) ? (nodes as readonly (NamedNode | null)[]) : []).flatMap((node) =>
+        typeof node?.name !== 'string' || context.isThere(node.nodeId) ? [] : [node.name],
+      );
+    const text = describe(offline(holders), offline(others));
+    if (text === '') return done(error);
+    const hint = 'Start an offline node that has the file, then try again.';
+    done(new SkeinError('BLOB_NOT_FOUND', `${error.message}. ${text}`, { cid, hint }));
+  });
+}
+
+function describe(holders: readonly string[], others: readonly string[]): string {
+  const nodes = (names: readonly string[]): string =>
+    `${names.length === 1 ? 'node' : 'nodes'} ${listed(names)}`;
+  const sentences: string[] = [];
+  if (holders.length > 0)
+    sentences.push(
+      `It is stored on ${nodes(holders)}, which ${holders.length === 1 ? 'is' : 'are'} offline`,
+    );
+  if (others.length > 0) sentences.push(`The offline ${nodes(others)} may have a copy`);
+  return sentences.join('. ');
+}

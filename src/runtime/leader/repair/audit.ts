@@ -1,0 +1,218 @@
+/**
+ * Finds out how many copies retained blobs have by asking the nodes. The log cannot tell: it records
+ * no holders of logs and submitted files, and never learns of an eviction or an emptied disk.
+ */
+import { isRecorded, itemOf } from '../../../core/cell/copies.ts';
+import { blobsOfOutcome } from '../../../core/cell/files.ts';
+import { isRunFinal, type CellState, type RunRecord } from '../../../core/cell/state.ts';
+import type { HolderItem, Outcome } from '../../../core/cell/types.ts';
+import type { NodeId } from '../../../core/lib/ids.ts';
+import { INVENTORY_BLOBS_MAX } from '../../../protocol/limits.ts';
+import {
+  keyOf,
+  type InventoryBlob,
+  type InventoryRequests,
+  type Stock,
+} from '../../blobs/inventory-requests.ts';
+import { AUDIT_LOOKED_MAX, AUDIT_PAUSE_MS, AUDIT_SILENT_MS, COPIES } from '../../blobs/limits.ts';
+import { isWithinRetention, retentionMsOf } from '../../blobs/quota.ts';
+import { rankedNodes } from '../../blobs/ranked-nodes.ts';
+import { retainedBy, type RetainedBlob } from '../../blobs/retained.ts';
+import type { NodeContext } from '../../context.ts';
+import { all, wait, type Flow } from '../../flow.ts';
+import type { Shortfall } from './shortfall.ts';
+
+export interface AuditInit {
+  readonly context: NodeContext;
+  readonly inventory: Pick<InventoryRequests, 'ask' | 'canAsk'>;
+  readonly state: () => CellState;
+  /** How long ago the run ended, in ms; 0 for a live run. */
+  readonly ageOf: (run: RunRecord) => number;
+  readonly shortfall: Shortfall;
+  /** Corrects the holders that the log records. */
+  readonly record: (changes: readonly HolderItem[]) => void;
+  /** Called when a node with a session did not answer, so that the counts may be too low. */
+  readonly incomplete: () => void;
+}
+
+/** A run, and the position of one of its modules or SUBMITTED. */
+export type Owner = readonly [run: RunRecord, module: number];
+
+interface Item {
+  readonly run: RunRecord;
+  readonly module: number;
+  readonly blobs: readonly RetainedBlob[];
+  /** The artifacts when the nodes were asked. Answers say nothing about a later result. */
+  readonly files: Outcome['files'];
+  readonly asked: Set<NodeId>;
+  readonly answers: Map<NodeId, Stock>;
+}
+
+export class Audit {
+  readonly #init: AuditInit;
+  /** Nodes that did not answer are not waited for again before this time (monotonic ms). */
+  readonly #silentUntil = new Map<NodeId, number>();
+  /** Counts the audits of all runs. */
+  #number = 0;
+
+  constructor(init: AuditInit) {
+    this.#init = init;
+  }
+
+  forget(node: NodeId): void {
+    this.#silentUntil.delete(node);
+  }
+
+  /** Checks the blobs of all runs, and forgets those that no run refers to any more. */
+  *everything(): Flow {
+    const { state, shortfall } = this.#init;
+    this.#number++;
+    yield* this.some(ownersOf([...state().runs.values()]));
+    let looked = 0;
+    for (const blob of shortfall.values()) {
+      if (blob.audit !== this.#number) shortfall.delete(blob);
+      if (++looked % AUDIT_LOOKED_MAX === 0) yield* this.#pause();
+    }
+  }
+
+  /** Checks the blobs of these owners in batches, with a pause after each. */
+  *some(owners: Iterable<Owner>): Flow {
+    let batch: Item[] = [];
+    let blobCount = 0;
+    let looked = 0;
+    for (const [run, module] of owners) {
+      const blobs = retainedBy(run, module);
+      const files = run.modules[module]?.outcome?.files;
+      if (blobs.length > 0)
+        batch.push({ run, module, blobs, files, asked: new Set(), answers: new Map() });
+      blobCount += blobs.length;
+      if (blobCount < INVENTORY_BLOBS_MAX && ++looked < AUDIT_LOOKED_MAX) continue;
+      yield* this.#check(batch);
+      yield* this.#pause();
+      [batch, blobCount, looked] = [[], 0, 0];
+    }
+    yield* this.#check(batch);
+  }
+
+  #pause(): Flow {
+    return wait((done) => void this.#init.context.after(AUDIT_PAUSE_MS, done));
+  }
+
+  /** The likely holders are asked first, so that most nodes of a large cluster need not be. */
+  *#check(batch: readonly Item[]): Flow {
+    if (batch.length === 0) return;
+    const nodes = [...this.#init.state().sessionOfNode.keys()];
+    yield* this.#ask(batch, (item) => likelyHolders(item, nodes));
+    const short = batch.filter((item) => item.blobs.some((blob) => isShort(item, blob)));
+    yield* this.#ask(short, () => nodes);
+    const current = batch.filter(({ run }) => this.#init.state().runs.get(run.number) === run);
+    for (const item of current) for (const blob of item.blobs) this.#count(item, blob);
+    this.#init.record(current.flatMap((item) => this.#holderChanges(item)));
+  }
+
+  *#ask(items: readonly Item[], nodesOf: (item: Item) => readonly NodeId[]): Flow {
+    const byNode = new Map<NodeId, Item[]>();
+    for (const item of items)
+      for (const node of nodesOf(item)) {
+        if (item.asked.has(node)) continue;
+        item.asked.add(node);
+        if (!byNode.has(node)) byNode.set(node, []);
+        byNode.get(node)!.push(item);
+      }
+    yield* all(Array.from(byNode, ([node, own]) => this.#askNode(node, own)));
+  }
+
+  *#askNode(node: NodeId, items: readonly Item[]): Flow {
+    const { context, inventory, incomplete } = this.#init;
+    // A worker of an earlier version cannot answer, so its copies are not counted.
+    if (context.isThere(node) && !inventory.canAsk(node)) return;
+    if ((this.#silentUntil.get(node) ?? 0) > context.now()) return incomplete();
+    const blobs = new Map<string, InventoryBlob>();
+    for (const item of items)
+      for (const { cid, tree } of item.blobs)
+        blobs.set(keyOf({ cid, tree }), { cid, tree, size: 0, ageMs: 0 });
+    const stock = yield* inventory.ask(node, [...blobs.values()]);
+    if (stock !== undefined) for (const { answers } of items) answers.set(node, stock);
+    else {
+      this.#silentUntil.set(node, context.now() + AUDIT_SILENT_MS);
+      incomplete();
+    }
+  }
+
+  #count(item: Item, blob: RetainedBlob): void {
+    const { context, shortfall, state, ageOf } = this.#init;
+    if (!isShort(item, blob)) return shortfall.delete(blob);
+    const known = shortfall.get(blob);
+    const [online] = holdersOf(item, blob);
+    const suspects = known === undefined ? blob.holders : [known.holder, ...blob.holders];
+    const holder = online ?? suspects.find((node) => !item.answers.has(node));
+    // Every node that had the blob has removed it, so there is nothing left to protect.
+    if (holder === undefined) return shortfall.delete(blob);
+    const ageMs = ageOf(item.run);
+    const retentionMs = item.answers.get(holder)?.retentionMs ?? retentionMsOf(context);
+    if (!isWithinRetention(ageMs, retentionMs)) return;
+    const own = { run: item.run.number, module: item.module };
+    const other = known && state().runs.get(known.run);
+    const { run, module } = other !== undefined && ageOf(other) < ageMs ? known! : own;
+    shortfall.set({
+      cid: blob.cid,
+      tree: blob.tree,
+      size: blob.size,
+      files: blob.files,
+      holder,
+      offline: online === undefined,
+      run,
+      module,
+      shared:
+        known !== undefined &&
+        (known.shared || known.run !== own.run || known.module !== own.module),
+      audit: this.#number,
+      ...(known?.failed && { failed: known.failed }),
+    });
+  }
+
+  /**
+   * Reruns, the result cache and `module list` go by the holders in the log. While a run is live,
+   * `Copies` removes holders and confirms reused results, so that is left to it.
+   */
+  #holderChanges({ run, module: index, files, answers }: Item): HolderItem[] {
+    const module = run.modules[index];
+    if (module === undefined || module.outcome?.files !== files) return [];
+    if (!isRecorded(this.#init.state(), module) || run.unconfirmed.has(index)) return [];
+    const keys = blobsOfOutcome(module.outcome).map(keyOf);
+    const whole = [...answers]
+      .filter(([, { has }]) => keys.every((key) => has.has(key)))
+      .map(([node]) => node);
+    const unrecorded = whole.filter((node) => !module.holders.includes(node));
+    const added = unrecorded.slice(0, Math.max(0, COPIES - whole.length + unrecorded.length));
+    const removed = isRunFinal(run.phase)
+      ? module.holders.filter((node) => answers.has(node) && !whole.includes(node))
+      : [];
+    return [
+      ...added.map((node) => ({ ...itemOf(module), node, on: true })),
+      ...removed.map((node) => ({ ...itemOf(module), node, on: false })),
+    ];
+  }
+}
+
+export function* ownersOf(runs: Iterable<RunRecord>): Generator<Owner> {
+  for (const run of runs)
+    for (let module = -1; module < run.modules.length; module++) yield [run, module];
+}
+
+/** The nodes that the log names, or else those to which copies go first. */
+function likelyHolders({ run, module, blobs }: Item, nodes: readonly NodeId[]): readonly NodeId[] {
+  if (nodes.length <= COPIES) return nodes;
+  const named = nodes.filter((node) => blobs.some(({ holders }) => holders.includes(node)));
+  if (blobs.every(({ holders }) => holders.length >= COPIES)) return named;
+  return [...named, ...rankedNodes(nodes, run.number, module).slice(0, COPIES)];
+}
+
+function holdersOf({ answers }: Item, blob: RetainedBlob): NodeId[] {
+  const key = keyOf(blob);
+  return [...answers].filter(([, { has }]) => has.has(key)).map(([node]) => node);
+}
+
+function isShort(item: Item, blob: RetainedBlob): boolean {
+  return holdersOf(item, blob).length < COPIES;
+}

@@ -1,0 +1,120 @@
+/** One attempt to give every blob with a single copy a second one, one batch at a time. */
+import type { NodeId } from '../../../core/lib/ids.ts';
+import { INVENTORY_BLOBS_MAX } from '../../../protocol/limits.ts';
+import { keyOf, type InventoryBlob, type Stock } from '../../blobs/inventory-requests.ts';
+import { AUDIT_LOOKED_MAX, AUDIT_PAUSE_MS, REPAIR_BATCH_BYTES } from '../../blobs/limits.ts';
+import { isWithinRetention } from '../../blobs/quota.ts';
+import { rankedNodes } from '../../blobs/ranked-nodes.ts';
+import { all, wait, type Flow } from '../../flow.ts';
+import type { AuditInit } from './audit.ts';
+import type { ShortBlob } from './shortfall.ts';
+
+export interface CopyRoundInit extends Pick<
+  AuditInit,
+  'context' | 'inventory' | 'state' | 'ageOf' | 'shortfall'
+> {
+  /** Nodes that may be given copies. */
+  readonly targets: () => ReadonlySet<NodeId>;
+  readonly copied: (blob: ShortBlob) => void;
+}
+
+export interface RoundResult {
+  /** Blobs that still have one copy, and how many of them no other node has space for. */
+  left: number;
+  noSpace: number;
+}
+
+/** Blobs that go from one node to another. */
+interface Batch {
+  readonly target: NodeId;
+  readonly source: NodeId;
+  readonly blobs: InventoryBlob[];
+  bytes: number;
+}
+
+export class CopyRound {
+  readonly #init: CopyRoundInit;
+  /** The last answer of each node that takes part in this round. */
+  readonly #stocks = new Map<NodeId, Stock>();
+  readonly #batches = new Map<string, Batch>();
+  readonly #result: RoundResult = { left: 0, noSpace: 0 };
+
+  constructor(init: CopyRoundInit) {
+    this.#init = init;
+  }
+
+  *run(): Flow<RoundResult> {
+    const { context, shortfall, targets } = this.#init;
+    yield* all(Array.from(targets(), (node) => this.#ask(node, [], '')));
+    let looked = 0;
+    for (const blob of shortfall.values()) {
+      const batch = blob.offline ? undefined : this.#add(blob);
+      if (batch?.blobs.length === INVENTORY_BLOBS_MAX || (batch?.bytes ?? 0) >= REPAIR_BATCH_BYTES)
+        yield* this.#send(batch!);
+      if (++looked % AUDIT_LOOKED_MAX === 0)
+        yield* wait((done) => void context.after(AUDIT_PAUSE_MS, done));
+    }
+    for (const batch of this.#batches.values()) yield* this.#send(batch);
+    return this.#result;
+  }
+
+  /** @returns the batch that the blob was added to; undefined when no node can take it. */
+  #add(blob: ShortBlob): Batch | undefined {
+    const { state, ageOf, targets } = this.#init;
+    const { cid, tree, size, holder: source } = blob;
+    const run = state().runs.get(blob.run);
+    if (run === undefined || !state().sessionOfNode.has(source)) return undefined;
+    const ageMs = ageOf(run);
+    const others = [...this.#stocks].filter(([node]) => node !== source && targets().has(node));
+    const keeping = others.filter(([, { retentionMs }]) => isWithinRetention(ageMs, retentionMs));
+    const able = keeping
+      .filter(([, { spareBytes }]) => spareBytes >= Math.max(1, size))
+      .map(([node]) => node);
+    if (able.length === 0) {
+      this.#result.left++;
+      if (keeping.length > 0) this.#result.noSpace++;
+      return undefined;
+    }
+    if (able.every((node) => blob.failed?.includes(node) === true)) blob.failed = [];
+    const untried = able.filter((node) => blob.failed?.includes(node) !== true);
+    const target = rankedNodes(untried, blob.run, blob.module)[0]!;
+    const batch = this.#batches.get(`${target} ${source}`) ?? {
+      target,
+      source,
+      blobs: [],
+      bytes: 0,
+    };
+    this.#batches.set(`${target} ${source}`, batch);
+    batch.blobs.push({ cid, tree, size, ageMs });
+    batch.bytes += size;
+    return batch;
+  }
+
+  *#send({ target, source, blobs }: Batch): Flow {
+    const { context, shortfall, copied } = this.#init;
+    this.#batches.delete(`${target} ${source}`);
+    const canSend = this.#stocks.has(target) && context.isThere(source);
+    const stock = canSend ? yield* this.#ask(target, blobs, source) : undefined;
+    for (const ref of blobs) {
+      const blob = shortfall.get(ref);
+      if (blob === undefined) continue;
+      if (stock?.has.has(keyOf(ref)) === true) copied(blob);
+      else {
+        blob.failed = [...(blob.failed ?? []), target];
+        this.#result.left++;
+      }
+    }
+  }
+
+  /** A node that does not answer takes no further part in this round. */
+  *#ask(
+    node: NodeId,
+    blobs: readonly InventoryBlob[],
+    source: NodeId | '',
+  ): Flow<Stock | undefined> {
+    const stock = yield* this.#init.inventory.ask(node, blobs, source);
+    if (stock === undefined) this.#stocks.delete(node);
+    else this.#stocks.set(node, stock);
+    return stock;
+  }
+}

@@ -1,0 +1,287 @@
+/**
+ * Restores the second copy of every retained artifact, log and submitted file in the background.
+ * This class decides when to audit and when to copy. An audit fills the shortfall, and a copy round
+ * empties it. Nothing of this is in the log: a new leader begins with an audit of all runs.
+ */
+import { isRunFinal, type RunRecord } from '../../../core/cell/state.ts';
+import type { CellEvent, Command, HolderItem } from '../../../core/cell/types.ts';
+import type { NodeId, RunNumber } from '../../../core/lib/ids.ts';
+import { mutant } from '../../../core/lib/mutants.ts';
+import { INVENTORY_LEVEL } from '../../../protocol/blob-codec.ts';
+import type { Replication } from '../../api.ts';
+import { keyOf } from '../../blobs/inventory-requests.ts';
+import {
+  AUDIT_CHANGES_MAX,
+  AUDIT_EVERY_MS,
+  AUDIT_REST_FACTOR,
+  AUDIT_SETTLE_MS,
+  AUDIT_SILENT_MS,
+  HOLDERS_PER_ENTRY_MAX,
+  REPAIR_GRACE_MS,
+  REPAIR_RETRY_MAX_MS,
+  REPAIR_RETRY_MIN_MS,
+} from '../../blobs/limits.ts';
+import { retainedBy } from '../../blobs/retained.ts';
+import { run, type Flow } from '../../flow.ts';
+import { Audit, ownersOf, type AuditInit, type Owner } from './audit.ts';
+import { CopyRound, type CopyRoundInit, type RoundResult } from './copy-round.ts';
+import { Shortfall, type ShortBlob } from './shortfall.ts';
+
+export interface RepairInit extends Pick<
+  CopyRoundInit,
+  'context' | 'inventory' | 'state' | 'targets'
+> {
+  /** How long ago a run ended that has this `finishedAt`, in ms. */
+  readonly ageOf: (finishedAt: number) => number;
+  readonly propose: (command: Command) => void;
+  readonly stamp: () => number;
+}
+
+export class Repair {
+  readonly #init: RepairInit;
+  readonly #shortfall = new Shortfall();
+  readonly #parts: AuditInit & CopyRoundInit;
+  readonly #audit: Audit;
+  /** Modules that changed since they were audited, by run; `all` for a new run. */
+  #changed = new Map<RunNumber, Set<number> | 'all'>();
+  #changeCount = 0;
+  /** When each kind of work is due, in monotonic ms; Infinity when it is not. */
+  #changesAt = Infinity;
+  #auditAt = 0;
+  #roundAt = Infinity;
+  /** An audit that is not urgent waits until this time, which bounds the share of time that audits take. */
+  #restUntil = 0;
+  /** Nothing is copied before this time, because a node that was just lost may be restarting. */
+  #graceUntil = 0;
+  #retryMs = REPAIR_RETRY_MIN_MS;
+  #isAuditing = false;
+  #isCopying = false;
+  /** Counts the events that make the totals unreliable, and how many of them an audit has covered. */
+  #upsets = 1;
+  #upsetsAudited = 0;
+  #lastRound: RoundResult | undefined;
+  /** How many blobs each node has reported as lost since it started. */
+  readonly #lostBlobs = new Map<NodeId, number>();
+  #stopped = false;
+
+  constructor(init: RepairInit) {
+    this.#init = init;
+    this.#parts = {
+      ...init,
+      shortfall: this.#shortfall,
+      ageOf: ({ phase, finishedAt }) =>
+        isRunFinal(phase) ? Math.max(1, Math.round(init.ageOf(finishedAt))) : 0,
+      record: (changes) => this.#record(changes),
+      incomplete: () => this.#auditLater(AUDIT_SILENT_MS),
+      copied: (blob) => this.#copied(blob),
+    };
+    this.#audit = new Audit(this.#parts);
+  }
+
+  stop(): void {
+    this.#stopped = true;
+  }
+
+  /** Undefined until all members run a version that can be audited. */
+  get replication(): Replication | undefined {
+    if (!this.#isActive) return undefined;
+    const { single, offline } = this.#shortfall;
+    // An empty directory is a list of no files, and still must not count as nothing.
+    const filesOf = ({ blobs, files }: typeof single): number => Math.max(files, Math.sign(blobs));
+    const bytesOf = ({ bytes }: typeof single): number =>
+      Math.min(Math.max(0, bytes), Number.MAX_SAFE_INTEGER);
+    return {
+      singleCopyFiles: filesOf(single),
+      singleCopyBytes: bytesOf(single),
+      offlineFiles: filesOf(offline),
+      offlineBytes: bytesOf(offline),
+      checking: this.#upsetsAudited < this.#upsets && this.#init.state().runs.size > 0,
+      outOfSpace: single.blobs > 0 && (this.#lastRound?.noSpace ?? 0) > 0,
+    };
+  }
+
+  get #isActive(): boolean {
+    return this.#init.state().level >= INVENTORY_LEVEL;
+  }
+
+  onEvent(event: CellEvent): void {
+    switch (event.type) {
+      case 'sessionOpened':
+      case 'sessionClosed': {
+        const now = this.#init.context.now();
+        // The grace is not extended, so that a node that keeps failing cannot hold up all repairs.
+        if (event.type === 'sessionClosed' && now >= this.#graceUntil + REPAIR_GRACE_MS)
+          this.#graceUntil = now + REPAIR_GRACE_MS;
+        this.#audit.forget(event.node);
+        this.#lostBlobs.delete(event.node);
+        return this.#upset();
+      }
+      case 'runAdopted':
+        return this.#upset();
+      case 'runSubmitted':
+        return this.#change(event.run, 'all');
+      case 'module':
+        return this.changed(event.run, event.module);
+      case 'runFinal':
+        return this.#dropUnreferenced(event.run);
+      case 'runRetired':
+        for (const blob of this.#shortfall.ofRun(event.run)) {
+          this.#shortfall.delete(blob);
+          // Runs retire oldest first, but a user may remove the newest one that refers to a blob.
+          if (event.asked && blob.shared) this.#auditLater();
+        }
+        return;
+      default:
+    }
+  }
+
+  /** Audits a module soon, because it may have new artifacts or logs. */
+  changed(number: RunNumber, module: number): void {
+    const record = this.#init.state().runs.get(number);
+    if (record !== undefined && retainedBy(record, module).length > 0) this.#change(number, module);
+  }
+
+  /** @param count how many blobs the node has evicted, deleted or found damaged since it started. */
+  lostBlobs(node: NodeId, count: number): void {
+    if (count === (this.#lostBlobs.get(node) ?? 0)) return;
+    this.#lostBlobs.set(node, count);
+    this.#auditLater();
+  }
+
+  /**
+   * Copies at once what only this node has, because it is about to leave.
+   * @returns how many blobs it should stay for; 0 when they cannot be copied anywhere.
+   */
+  handOver(node: NodeId): number {
+    const isHopeless = this.#init.targets().size === 0 || (this.#lastRound?.left ?? 0) > 0;
+    const count = isHopeless ? 0 : this.#shortfall.countOn(node);
+    if (count > 0) this.#roundAt = this.#graceUntil = 0;
+    return count;
+  }
+
+  /** Starts the work that is due. */
+  tick(now: number): void {
+    if (!this.#isActive) return;
+    if (!this.#isAuditing && now >= Math.min(this.#auditAt, this.#changesAt)) {
+      this.#isAuditing = true;
+      this.#start(now >= this.#auditAt ? this.#auditEverything(now) : this.#auditChanges(), () => {
+        this.#isAuditing = false;
+        this.#scheduleRound();
+      });
+    }
+    if (!this.#isCopying && now >= Math.max(this.#roundAt, this.#graceUntil)) {
+      this.#isCopying = true;
+      this.#start(this.#copy(), () => {
+        this.#isCopying = false;
+        this.#scheduleRound();
+      });
+    }
+  }
+
+  #start(flow: Flow, done: () => void): void {
+    run(flow, { done, wanted: () => !this.#stopped });
+  }
+
+  /** Audits everything at once, because nodes or runs have come or gone. */
+  #upset(): void {
+    this.#upsets++;
+    this.#auditAt = 0;
+    this.#retryMs = REPAIR_RETRY_MIN_MS;
+    this.#lastRound = undefined;
+  }
+
+  #auditLater(delayMs = AUDIT_SETTLE_MS): void {
+    const at = Math.max(this.#init.context.now() + delayMs, this.#restUntil);
+    this.#auditAt = Math.min(this.#auditAt, at);
+  }
+
+  #change(number: RunNumber, module: number | 'all'): void {
+    if (!this.#isActive) return;
+    if (this.#changeCount >= AUDIT_CHANGES_MAX) return this.#auditLater();
+    const modules = this.#changed.get(number) ?? new Set();
+    if (modules !== 'all')
+      this.#changed.set(number, module === 'all' ? module : modules.add(module));
+    this.#changeCount++;
+    this.#changesAt = Math.min(this.#changesAt, this.#init.context.now() + AUDIT_SETTLE_MS);
+  }
+
+  /** A run that ends may have replaced results and logs that were counted while it was live. */
+  #dropUnreferenced(number: RunNumber): void {
+    const record = this.#init.state().runs.get(number);
+    if (record === undefined) return;
+    for (const blob of this.#shortfall.ofRun(number)) {
+      if (retainedBy(record, blob.module).some((ref) => keyOf(ref) === keyOf(blob))) continue;
+      this.#shortfall.delete(blob);
+      if (blob.shared) this.#auditLater();
+    }
+  }
+
+  *#auditEverything(startedAt: number): Flow {
+    const upsets = this.#upsets;
+    this.#auditAt = startedAt + AUDIT_EVERY_MS;
+    this.#takeChanges();
+    yield* this.#audit.everything();
+    this.#upsetsAudited = upsets;
+    const now = this.#init.context.now();
+    this.#restUntil = now + Math.min(AUDIT_EVERY_MS, AUDIT_REST_FACTOR * (now - startedAt));
+    if (upsets === this.#upsets) this.#auditAt = Math.max(this.#auditAt, this.#restUntil);
+  }
+
+  *#auditChanges(): Flow {
+    yield* this.#audit.some(changedOwners(this.#init.state().runs, this.#takeChanges()));
+  }
+
+  #takeChanges(): ReadonlyMap<RunNumber, ReadonlySet<number> | 'all'> {
+    const changed = this.#changed;
+    this.#changed = new Map();
+    this.#changeCount = 0;
+    this.#changesAt = Infinity;
+    return changed;
+  }
+
+  #scheduleRound(): void {
+    const { context, state } = this.#init;
+    if (this.#shortfall.single.blobs > 0 && state().sessionOfNode.size > 1)
+      this.#roundAt = Math.min(this.#roundAt, context.now() + this.#retryMs);
+  }
+
+  *#copy(): Flow {
+    this.#roundAt = Infinity;
+    if (this.#shortfall.single.blobs === 0 || mutant(this.#init.context.init, 'no-repair')) return;
+    const upsets = this.#upsets;
+    const result = yield* new CopyRound(this.#parts).run();
+    if (upsets !== this.#upsets) return;
+    this.#lastRound = result;
+    this.#retryMs =
+      result.left === 0 ? REPAIR_RETRY_MIN_MS : Math.min(REPAIR_RETRY_MAX_MS, 2 * this.#retryMs);
+  }
+
+  /** The audit that follows records the new holder in the log. */
+  #copied(blob: ShortBlob): void {
+    this.#shortfall.delete(blob);
+    this.#change(blob.run, blob.module);
+    if (blob.shared) this.#auditLater();
+  }
+
+  #record(changes: readonly HolderItem[]): void {
+    const { propose, stamp } = this.#init;
+    for (let from = 0; from < changes.length; from += HOLDERS_PER_ENTRY_MAX)
+      propose({
+        type: 'holders',
+        now: stamp(),
+        items: changes.slice(from, from + HOLDERS_PER_ENTRY_MAX),
+      });
+  }
+}
+
+function* changedOwners(
+  runs: ReadonlyMap<RunNumber, RunRecord>,
+  changed: ReadonlyMap<RunNumber, ReadonlySet<number> | 'all'>,
+): Generator<Owner> {
+  for (const [number, modules] of changed) {
+    const record = runs.get(number);
+    if (record === undefined) continue;
+    if (modules === 'all') yield* ownersOf([record]);
+    else for (const module of modules) yield [record, module];
+  }
+}

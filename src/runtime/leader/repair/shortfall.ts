@@ -1,0 +1,87 @@
+/** The retained blobs that have fewer than two reachable copies, with their totals. */
+import type { BlobRef } from '../../../core/cell/files.ts';
+import type { NodeId, RunNumber } from '../../../core/lib/ids.ts';
+import { keyOf } from '../../blobs/inventory-requests.ts';
+
+export interface ShortBlob extends BlobRef {
+  readonly size: number;
+  readonly files: number;
+  /** The only node that has it. */
+  readonly holder: NodeId;
+  /** Whether that node could not be asked, so that there is no copy to fetch from. */
+  readonly offline: boolean;
+  /** The newest run that refers to it, and the module of that run. */
+  readonly run: RunNumber;
+  readonly module: number;
+  /** Whether other modules refer to it as well. */
+  readonly shared: boolean;
+  /** The number of the last audit that found it. */
+  readonly audit: number;
+  /** Nodes that failed to copy it. They are asked again when all others have failed, too. */
+  failed?: readonly NodeId[];
+}
+
+interface Total {
+  blobs: number;
+  files: number;
+  bytes: number;
+}
+
+/** It never has more entries than the state has blobs, so the retention limits bound it. */
+export class Shortfall {
+  readonly single: Total = { blobs: 0, files: 0, bytes: 0 };
+  readonly offline: Total = { blobs: 0, files: 0, bytes: 0 };
+  readonly #blobs = new Map<string, ShortBlob>();
+  readonly #byRun = new Map<RunNumber, Set<ShortBlob>>();
+  readonly #countByHolder = new Map<NodeId, number>();
+
+  get(ref: BlobRef): ShortBlob | undefined {
+    return this.#blobs.get(keyOf(ref));
+  }
+
+  values(): Iterable<ShortBlob> {
+    return this.#blobs.values();
+  }
+
+  ofRun(run: RunNumber): ShortBlob[] {
+    return [...(this.#byRun.get(run) ?? [])];
+  }
+
+  /** How many blobs have their only reachable copy on this node. */
+  countOn(node: NodeId): number {
+    return this.#countByHolder.get(node) ?? 0;
+  }
+
+  set(blob: ShortBlob): void {
+    const before = this.get(blob);
+    if (before !== undefined) this.#unlist(before);
+    this.#blobs.set(keyOf(blob), blob);
+    this.#byRun.set(blob.run, (this.#byRun.get(blob.run) ?? new Set()).add(blob));
+    this.#count(blob, 1);
+  }
+
+  delete(ref: BlobRef): void {
+    const blob = this.get(ref);
+    if (blob === undefined) return;
+    this.#blobs.delete(keyOf(blob));
+    this.#unlist(blob);
+  }
+
+  #unlist(blob: ShortBlob): void {
+    const ofRun = this.#byRun.get(blob.run)!;
+    ofRun.delete(blob);
+    if (ofRun.size === 0) this.#byRun.delete(blob.run);
+    this.#count(blob, -1);
+  }
+
+  #count({ offline, holder, files, size }: ShortBlob, sign: 1 | -1): void {
+    const total = offline ? this.offline : this.single;
+    total.blobs += sign;
+    total.files += sign * files;
+    total.bytes += sign * size;
+    if (offline) return;
+    const count = this.countOn(holder) + sign;
+    if (count === 0) this.#countByHolder.delete(holder);
+    else this.#countByHolder.set(holder, count);
+  }
+}
