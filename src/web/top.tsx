@@ -78,7 +78,9 @@ function clusterSentence(known: StatusJson): ReturnType<typeof sentence> {
     ...(queuePaused === null ? [] : ['the queue is paused']),
   ];
   const isWarning =
-    missing.length > 0 || queuePaused !== null || (lossesTolerated === 0 && count > 1);
+    missing.length > 0 ||
+    queuePaused !== null ||
+    (count > 1 && (lossesTolerated === 0 || (known.replication?.singleCopyFiles ?? 0) > 0));
   return {
     tone: isWarning ? 'warn' : 'good',
     text: `${isWarning ? '!' : '●'} ${parts.join(' · ')}`,

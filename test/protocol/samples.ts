@@ -368,6 +368,7 @@ export const workMessages: WorkMessage[] = [
     awaitingCopies: [],
     fetching: [],
     wall: 0,
+    lostBlobs: 0,
   },
   {
     type: 'keepaliveReply',

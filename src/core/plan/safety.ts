@@ -41,7 +41,10 @@ export function safetyOf(seats: Seats): Safety {
   const { files, quorum, voters, alive, standbys, machines } = seats;
   const queue = queueSafety(seats);
   if (files === undefined || !quorum || voters === 0 || machines === 1) return queue;
-  if (files.singleCopyFiles === 0 && !files.checking) return queue;
+  if (files.singleCopyFiles === 0 && !files.checking)
+    return alive - majorityOf(voters) < 2
+      ? queue
+      : { ...queue, losses: `${queue.losses} (artifacts and logs survive one loss at a time)` };
   const risk =
     files.singleCopyFiles === 0
       ? 'artifacts and logs are still being checked for second copies'

@@ -333,7 +333,7 @@ export class Leader {
     if (known) {
       this.#heard(session);
       this.sessions.told(session, message, this.#context.now());
-      this.#repair.lostBlobs(from, message.lostBlobs ?? 0);
+      this.#repair.keepalive(from, message.lostBlobs ?? 0);
       if (message.wall > 0) session.clockAheadMs = message.wall - this.#context.ports.clock.wall();
       this.planning.planSoon();
     }
@@ -499,6 +499,7 @@ export class Leader {
     if (session === undefined) return;
     session.downSince ??= this.#context.now();
     session.specs.clear();
+    this.#repair.peerDown(node);
     // Whether the process is still there is asked at once, so that the answer is known when the
     // grace time is over.
     this.#computing.explains(this.#state, session);

@@ -24,6 +24,7 @@ import {
   type RunRecord,
 } from '../../core/cell/state.ts';
 import type { NodeId, RunNumber } from '../../core/lib/ids.ts';
+import { INVENTORY_LEVEL } from '../../protocol/blob-codec.ts';
 import type { NodeContext } from '../context.ts';
 import type { Routine } from '../routine.ts';
 import type { CopyRequests } from '../blobs/copy-requests.ts';
@@ -246,7 +247,8 @@ export class LooseCopies {
 function* everything(state: CellState): Generator<Wanted | undefined> {
   for (const run of state.runs.values()) {
     const isOver = state.finished.has(run.number);
-    if (isOver && run.finishedAt < state.now - LOGS_SETTLE_MS) {
+    // Once the repair is active it looks after finished runs, and it evicts nothing to do so.
+    if (isOver && (state.level >= INVENTORY_LEVEL || run.finishedAt < state.now - LOGS_SETTLE_MS)) {
       yield undefined;
       continue;
     }

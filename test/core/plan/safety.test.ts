@@ -32,3 +32,26 @@ test('who hears no majority, or nothing of the voters, promises nothing', () => 
   assert.match(said({ voters: 5, quorum: false }), /^this node hears no majority.* \| $/);
   assert.match(said({ voters: 0 }), /^this node keeps no log/);
 });
+
+test('no loss is called harmless while files have only one copy, or may have', () => {
+  const safe = { singleCopyFiles: 0, singleCopyBytes: 0, checking: false, outOfSpace: false };
+  const single = { ...safe, singleCopyFiles: 1, singleCopyBytes: 2048 };
+  const advice = (voters: number, alive: number, files: typeof safe): string => {
+    const standbys = voters === 1 ? 1 : 0;
+    const machines = alive + standbys;
+    return safetyOf({ voters, alive, standbys, machines, oneCopy: false, quorum: true, files })
+      .losses;
+  };
+  for (const [voters, alive] of [
+    [1, 1],
+    [3, 3],
+    [5, 4],
+    [5, 5],
+  ] as const) {
+    assert.match(advice(voters, alive, safe), /may be lost/);
+    assert.match(advice(voters, alive, single), /lose data: 1 file \(2 KiB\) has only one copy$/);
+    assert.match(advice(voters, alive, { ...safe, checking: true }), /could lose data/);
+  }
+  assert.match(advice(3, 2, single), /no other one may be lost.*only one copy$/);
+  assert.match(advice(5, 5, safe), /artifacts and logs survive one loss at a time/);
+});

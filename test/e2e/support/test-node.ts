@@ -139,6 +139,7 @@ export class TestNode {
     path: string,
     body?: unknown,
     headers: Readonly<Record<string, string>> = {},
+    answerMs = ANSWER_MS,
   ): Promise<Answer> {
     return new Promise((resolve, reject) => {
       const text =
@@ -165,7 +166,7 @@ export class TestNode {
           );
         },
       );
-      sent.setTimeout(ANSWER_MS, () =>
+      sent.setTimeout(answerMs, () =>
         sent.destroy(new Error(`${this.name} did not answer ${path} in time`)),
       );
       sent.on('error', reject);

@@ -62,6 +62,8 @@ export class Repair {
   #lastRound: RoundResult | undefined;
   /** How many blobs each node has reported as lost since it started. */
   readonly #lostBlobs = new Map<NodeId, number>();
+  /** Nodes that have a session but no connection. Their copies are still counted, and may be gone. */
+  readonly #disconnected = new Set<NodeId>();
   #stopped = false;
 
   constructor(init: RepairInit) {
@@ -90,12 +92,13 @@ export class Repair {
     const filesOf = ({ blobs, files }: typeof single): number => Math.max(files, Math.sign(blobs));
     const bytesOf = ({ bytes }: typeof single): number =>
       Math.min(Math.max(0, bytes), Number.MAX_SAFE_INTEGER);
+    const isUncertain = this.#upsetsAudited < this.#upsets || this.#disconnected.size > 0;
     return {
       singleCopyFiles: filesOf(single),
       singleCopyBytes: bytesOf(single),
       offlineFiles: filesOf(offline),
       offlineBytes: bytesOf(offline),
-      checking: this.#upsetsAudited < this.#upsets && this.#init.state().runs.size > 0,
+      checking: isUncertain && this.#init.state().runs.size > 0,
       outOfSpace: single.blobs > 0 && (this.#lastRound?.noSpace ?? 0) > 0,
     };
   }
@@ -114,6 +117,7 @@ export class Repair {
           this.#graceUntil = now + REPAIR_GRACE_MS;
         this.#audit.forget(event.node);
         this.#lostBlobs.delete(event.node);
+        this.#disconnected.delete(event.node);
         return this.#upset();
       }
       case 'runAdopted':
@@ -141,8 +145,13 @@ export class Repair {
     if (record !== undefined && retainedBy(record, module).length > 0) this.#change(number, module);
   }
 
+  peerDown(node: NodeId): void {
+    this.#disconnected.add(node);
+  }
+
   /** @param count how many blobs the node has evicted, deleted or found damaged since it started. */
-  lostBlobs(node: NodeId, count: number): void {
+  keepalive(node: NodeId, count: number): void {
+    this.#disconnected.delete(node);
     if (count === (this.#lostBlobs.get(node) ?? 0)) return;
     this.#lostBlobs.set(node, count);
     this.#auditLater();
