@@ -148,7 +148,9 @@ export class CellFaults {
     cluster.line(asked.name, `is told that ${node.name} is off`);
     cluster.checkers.apart.vouchedFor(node);
     const { process, runtime } = asked.incarnation!;
-    process.run(() => runtime.vouch(node.id, 'who has looked', () => undefined));
+    process.run(() =>
+      runtime.write({ type: 'vouch', node: node.id, by: 'who has looked' }, () => undefined),
+    );
     return true;
   }
 

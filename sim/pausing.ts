@@ -105,8 +105,9 @@ export class Pausing {
     const run = target === undefined ? 0 : numberAt(node, target);
     if (incarnation === undefined || run === undefined) return;
     const ask = (runtime: NodeRuntime): void => {
-      if (target === undefined) runtime.pauseQueue(on, 'a client wants it', done);
-      else runtime.pauseRun(run, on, 'a client wants it', done);
+      if (target === undefined)
+        runtime.write({ type: 'pauseQueue', on, reason: 'a client wants it' }, done);
+      else runtime.write({ type: 'pauseRun', run, on, reason: 'a client wants it' }, done);
     };
     incarnation.process.run(() => ask(incarnation.runtime));
   }

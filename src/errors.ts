@@ -62,6 +62,8 @@ export const errorCodes = {
     'No node that can be reached has a file that the module needs: it is handed back, and what made the file may run again.',
   OUTPUT_LOST:
     'All copies of files that a run needs are lost, and the module that made them is not run again.',
+  RESULT_SUPERSEDED:
+    'The execution succeeded during a partition, but the run uses the result of another execution.',
   MODULE_SPAWN: 'The module could not be started.',
   MODULE_FENCED: 'The node lost contact for so long that an effectful module had to be killed.',
   POISON: 'Three nodes were lost while they executed this module, so it is not tried again.',

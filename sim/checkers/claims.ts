@@ -27,6 +27,8 @@ type ModuleEvent = Extract<CellEvent, { type: 'module' }>;
 type HedgeEvent = Extract<CellEvent, { type: 'hedge' }>;
 
 interface Followed {
+  /** A record that a merge replaces may have its items in other positions. */
+  name: string;
   phase: ModulePhase;
   lastFence: Fence;
   /** Holder of the live claim, 0 for none. */
@@ -123,22 +125,36 @@ export class ClaimChecker implements Checker {
     this.#verdicts(applied, applied.command, applied.reply);
   }
 
-  /** Goes on from what the run is now; what was final here before has to be so still (S18). */
+  /**
+   * Continues from the run as it is now. S18: what was final here is still final. Only a success in
+   * the other cell changes how a module ended, in a new generation, and it never undoes a success.
+   */
   #inherit(applied: Applied, run: RunRecord): void {
     const { cell } = applied;
     const key = `${cell} ${run.number}`;
     this.#cells.add(cell);
     if (isRunFinal(run.phase)) this.#finalRuns.set(key, run.phase);
     else this.#specs.set(key, run.spec);
+    const known = new Map<string, Followed>();
+    for (const index of run.modules.keys()) {
+      const followed = this.#modules.get(`${key}/${index}`);
+      if (followed !== undefined) known.set(followed.name, followed);
+    }
     for (const module of run.modules) {
       const { index, phase, fence, session, hedge, generation, outcome } = module;
-      const before = this.#modules.get(`${key}/${index}`);
-      if (before !== undefined && isFinal(before.phase) && before.phase !== phase)
+      const name = moduleName(module);
+      const before = known.get(name);
+      const isCorrected =
+        before?.phase !== 'succeeded' &&
+        generation > (before?.generation ?? 0) &&
+        (phase === 'succeeded' || run.phase === 'succeeded');
+      if (before !== undefined && isFinal(before.phase) && before.phase !== phase && !isCorrected)
         this.#report(
           'S18',
           `module ${index} of ${run.runId} becomes ${phase} after it was ${before.phase}`,
         );
       this.#modules.set(`${key}/${index}`, {
+        name,
         phase,
         lastFence: fence,
         session,
@@ -219,7 +235,9 @@ export class ClaimChecker implements Checker {
 
   #module(applied: Applied, event: ModuleEvent): void {
     const key = `${applied.cell} ${event.run}/${event.module}`;
+    const record = applied.node.replica?.state.runs.get(event.run)?.modules[event.module];
     const followed = this.#modules.get(key) ?? {
+      name: record === undefined ? '' : moduleName(record),
       phase: 'waiting',
       lastFence: 0,
       session: 0,

@@ -74,7 +74,7 @@ export class SimClient {
     const run = numberAt(node, known);
     if (run === undefined) return false;
     return this.#at(node, { type: 'cancel', run: known.runId }, (runtime, pending) => {
-      runtime.cancelRun(run, CANCEL_REASON, (error) => {
+      runtime.write({ type: 'cancel', run, reason: CANCEL_REASON }, (error) => {
         if (error === undefined) pending.returned({ type: 'cancelled' });
         else if (error.code === 'RUN_FINAL') pending.returned({ type: 'final' });
         else if (error.code === 'RUN_NOT_FOUND') pending.returned({ type: 'unknownRun' });

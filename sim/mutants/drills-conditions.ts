@@ -41,7 +41,10 @@ const cancelledRun: Drill = {
     const { leader } = stage;
     const run = Math.min(...stage.replica(leader).state.runs.keys());
     leader.incarnation?.process.run(() =>
-      leader.runtime?.cancelRun(run, 'not needed any more', () => undefined),
+      leader.runtime?.write(
+        { type: 'cancel', run, reason: 'not needed any more' },
+        () => undefined,
+      ),
     );
     stage.run(4000);
   },

@@ -31,7 +31,10 @@ const printerInGrace: Drill = {
     stage.run(500);
     const { leader } = stage;
     leader.incarnation?.process.run(() =>
-      leader.runtime?.cancelRun(firstRun(stage, leader), 'not needed any more', () => undefined),
+      leader.runtime?.write(
+        { type: 'cancel', run: firstRun(stage, leader), reason: 'not needed any more' },
+        () => undefined,
+      ),
     );
     stage.run(6000);
   },
@@ -70,7 +73,10 @@ const pausedRun: Drill = {
     stage.run(500);
     const { leader } = stage;
     leader.incarnation?.process.run(() =>
-      leader.runtime?.pauseRun(firstRun(stage, leader), true, 'not now', () => undefined),
+      leader.runtime?.write(
+        { type: 'pauseRun', run: firstRun(stage, leader), on: true, reason: 'not now' },
+        () => undefined,
+      ),
     );
     stage.run(4000);
   },
@@ -83,7 +89,7 @@ const pausedQueue: Drill = {
     stage.run(500);
     const { leader } = stage;
     leader.incarnation?.process.run(() =>
-      leader.runtime?.pauseQueue(true, 'not now', () => undefined),
+      leader.runtime?.write({ type: 'pauseQueue', on: true, reason: 'not now' }, () => undefined),
     );
     stage.run(500);
     stage.submit(modulesOf(2, SECOND));

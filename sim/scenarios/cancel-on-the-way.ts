@@ -22,7 +22,9 @@ export const cancelOnTheWay: Scenario = {
     beginToMeet(scene, junior);
     scene.until('the end of the cell', () => junior.leader.replica?.state.closedFor !== '');
     const { process, runtime } = junior.leader.incarnation!;
-    process.run(() => runtime.cancelRun(number, 'not wanted', () => undefined));
+    process.run(() =>
+      runtime.write({ type: 'cancel', run: number, reason: 'not wanted' }, () => undefined),
+    );
     demandOneCell(scene);
     scene.run(5000);
     const hit = theirs!.find((key) => scene.runOf(key, senior.leader)?.phase === 'cancelled');

@@ -30,7 +30,7 @@ export const twinComesLate: Scenario = {
     scene.until('the end of the twin', () => twin()?.phase === 'cancelled', 20_000);
     scene.demandTakeover(late);
     const { process, runtime } = senior.leader.incarnation!;
-    process.run(() => runtime.removeRun(twin()!.number, () => undefined));
+    process.run(() => runtime.write({ type: 'removeRun', run: twin()!.number }, () => undefined));
     scene.until('the removal of the twin', () => twin() === undefined);
     scene.healAll();
     demandOneCell(scene);

@@ -33,6 +33,8 @@ export interface AssignItem {
   readonly needEnds?: readonly NeedEnd[];
   /** What it asks for after it had too little, bytes. @default what its specification says */
   readonly memory?: number;
+  /** `SKEIN_IDEMPOTENCY_KEY`. @default `legacyKey` in `core/cell/idempotency.ts` */
+  readonly idempotencyKey?: string;
 }
 
 export function assignFields(item: AssignItem): unknown[] {
@@ -51,12 +53,17 @@ export function assignFields(item: AssignItem): unknown[] {
     item.inputHolders,
     item.checkpoint === null ? null : filesRefFields(item.checkpoint),
     itemFields(item.item),
-    ...lastFields(written ?? null, item.needEnds?.map(endFields), item.memory),
+    ...lastFields(written ?? null, item.needEnds?.map(endFields), item),
   ];
 }
 
 /** Up to the last that there is. */
-function lastFields(written: unknown, needEnds: unknown, memory: number | undefined): unknown[] {
+function lastFields(
+  written: unknown,
+  needEnds: unknown,
+  { memory, idempotencyKey }: AssignItem,
+): unknown[] {
+  if (idempotencyKey !== undefined) return [written, needEnds ?? [], memory ?? 0, idempotencyKey];
   if (memory !== undefined) return [written, needEnds ?? [], memory];
   if (needEnds !== undefined) return [written, needEnds];
   return written === null ? [] : [written];
@@ -96,11 +103,13 @@ export function readAssign(r: Reader): AssignItem {
   if (r.remaining === 0) return claim;
   const written = r.json();
   const needEnds = r.remaining === 0 ? [] : r.list(readEnd);
-  const memory = r.remaining === 0 ? undefined : r.int();
+  const memory = r.remaining === 0 ? 0 : r.int();
+  const idempotencyKey = r.remaining === 0 ? undefined : r.text();
   const ended = {
     ...claim,
     ...(needEnds.length === 0 ? {} : { needEnds }),
-    ...(memory === undefined ? {} : { memory }),
+    ...(memory === 0 ? {} : { memory }),
+    ...(idempotencyKey === undefined ? {} : { idempotencyKey }),
   };
   const { item } = claim;
   if (written === null || item?.source.type !== 'value') return ended;

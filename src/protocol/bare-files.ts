@@ -10,10 +10,23 @@ import type { AssignItem, WorkMessage } from './messages.ts';
 
 /** What the log of a cell may hold at this level. */
 export function commandAtLevel(command: Command, level: number): Command {
-  const known = level >= 3 ? command : beforeLevel3(command);
+  const recent = level >= 5 ? command : withoutWriteId(command);
+  const known = level >= 3 ? recent : beforeLevel3(recent);
   if (level < 1) return bareCommand(known);
   if (level >= 2 || known.type !== 'results') return known;
   return { ...known, items: changed(known.items, withoutTimes) };
+}
+
+function withoutWriteId(command: Command): Command {
+  if (!('write' in command)) return command;
+  const { write: _write, ...rest } = command;
+  return rest;
+}
+
+/** Older nodes compute the idempotency key themselves. */
+export function withoutIdempotencyKeys(message: WorkMessage): WorkMessage {
+  if (message.type !== 'assign') return message;
+  return { ...message, items: message.items.map(({ idempotencyKey: _key, ...item }) => item) };
 }
 
 /**

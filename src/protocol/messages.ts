@@ -6,7 +6,7 @@
  * it means when it is missing; a new message goes to the end of its union, and only to nodes whose level knows it.
  */
 import { replyShape, resultVerdict } from '../core/cell/reply.ts';
-import { UNABLE_MAX } from '../core/cell/limits.ts';
+import { ROW_VALUE_LENGTH_MAX, UNABLE_MAX } from '../core/cell/limits.ts';
 import type { FilesRef, Json, ResultItem, RunningClaim } from '../core/cell/types.ts';
 import type { CellId, MemberId, NodeId, RunId } from '../core/lib/ids.ts';
 import type { SnapshotMeta } from '../core/raft/types.ts';
@@ -100,13 +100,16 @@ const progressItem = struct({
   message: name,
 });
 
+/** Identifies a write, so that a resent copy is applied only once (`core/cell/writes.ts`). */
+const write = added(5, name);
+
 /** What a client may ask of the leader. The specification of a `submit` is in `bytes` of the message. */
 const clientRequest = union({
   submit: struct({ requestKey: name }),
-  cancel: struct({ run: count, reason: longText }),
-  drain: struct({ node, on: flag }),
-  pauseRun: struct({ run: count, on: flag, reason: longText }),
-  pauseQueue: struct({ on: flag, reason: longText }),
+  cancel: struct({ run: count, reason: longText, write }),
+  drain: struct({ node, on: flag, write }),
+  pauseRun: struct({ run: count, on: flag, reason: longText, write }),
+  pauseQueue: struct({ on: flag, reason: longText, write }),
   rerun: struct({
     requestKey: name,
     run: count,
@@ -114,13 +117,16 @@ const clientRequest = union({
     /** Positions of those that are executed again though they succeeded. Whoever asks for some has seen that the leader knows them. */
     modules: added(0, values(count, LIST_LENGTH_MAX), []),
   }),
-  removeRun: struct({ run: count }),
+  removeRun: struct({ run: count, write }),
   /** A part of what another cell has, which this one takes in; in `bytes`. */
   adopt: struct({ cell, key: name }),
   /** That cell has closed, and this one has all that it had. */
-  closed: struct({ cell }),
-  vouch: struct({ node, by: longText }),
-  insist: struct({}),
+  closed: struct({ cell, write }),
+  vouch: struct({ node, by: longText, write }),
+  insist: struct({ write }),
+  /** Writes to a replicated table, with the fields of the log commands of the same names. */
+  put: struct({ table: name, key: name, row: name, value: text(ROW_VALUE_LENGTH_MAX), write }),
+  delete: struct({ table: name, key: name, row: name, write }),
 });
 
 export const workMessage = union({
@@ -342,6 +348,8 @@ const cellSighting = struct({
   generation: added(3, count),
   /** What it was before, newest last. @default nothing */
   former: added(3, list(formerCell, FORMER_TOLD_MAX)),
+  /** The level of the cell. It is missing below level 5. */
+  level: added(5, count),
 });
 
 /** `core/lib/trouble.ts`, with the node that has it. */
@@ -394,6 +402,8 @@ export const beaconShape = struct({
 export type Contact = Infer<typeof contact>;
 export type LeaderHint = Infer<typeof leaderHint>;
 export type ClientRequest = Infer<typeof clientRequest>;
+/** The requests that are identified by a write id. The others have a request key, or are parts of a merge. */
+export type WriteRequest = Exclude<ClientRequest, { type: 'submit' | 'rerun' | 'adopt' }>;
 export type WorkMessage = Infer<typeof workMessage>;
 export type BulkMessage = Infer<typeof bulkMessage>;
 export type StopReason = Extract<WorkMessage, { type: 'stop' }>['reason'];

@@ -1,7 +1,12 @@
 /** Bytes of the messages on the work channel. */
 import { LEVEL } from '../core/cell/level.ts';
 import { atLevel } from '../records/level.ts';
-import { bareMessage, beforeLevel3, withoutNeedEnds } from './bare-files.ts';
+import {
+  bareMessage,
+  beforeLevel3,
+  withoutIdempotencyKeys,
+  withoutNeedEnds,
+} from './bare-files.ts';
 import { encodeMessage } from './message-bytes.ts';
 import { workMessage, type WorkMessage } from './messages.ts';
 import { decodeMessage } from './reader.ts';
@@ -14,7 +19,8 @@ const known = Array.from({ length: LEVEL }, (_, level) => atLevel(workMessage, l
 
 /** @param level of the node that gets it (`Transport.levelOf`): it is sent no field that it would refuse. */
 export function encodeWork(message: WorkMessage, level: number): Uint8Array {
-  const latest = level >= 3 ? message : beforeLevel3(message);
+  const keyed = level >= 5 ? message : withoutIdempotencyKeys(message);
+  const latest = level >= 3 ? keyed : beforeLevel3(keyed);
   const recent = level >= 2 ? latest : withoutNeedEnds(latest);
   const said = level >= 1 ? recent : bareMessage(recent);
   return encodeMessage(codec.fields(known[level]?.(said) ?? said));

@@ -299,7 +299,7 @@ export class CellHost {
 
   *#succeed(replica: Replica, yields: boolean): Flow {
     this.#task = 'succeeding';
-    const { self, cell: before, config, state, raft } = replica;
+    const { self, cell: before, config, state } = replica;
     const absent = nodesThatCouldLead(config, state);
     absent.delete(this.#context.self);
     yield* this.#close(replica);
@@ -308,7 +308,7 @@ export class CellHost {
     const log = this.#disk.openLog(recovered);
     const succession: Succession = {
       cellId,
-      agreed: raft.commitIndex,
+      agreed: replica.commitMark.index,
       absent: [...absent],
       yields,
       level: this.#context.level,

@@ -1,4 +1,5 @@
 /** What every part of a node shares: identity, ports, and the way to say something to another node. */
+import { Hasher } from '../core/lib/hash.ts';
 import { LEVEL } from '../core/cell/level.ts';
 import type { Capabilities } from '../core/cell/types.ts';
 import type { NodeId } from '../core/lib/ids.ts';
@@ -17,6 +18,7 @@ import { Troubles } from './troubles.ts';
 const FIRST_IDS = 2 ** 44;
 
 export class NodeContext {
+  #writes = 0;
   readonly init: NodeRuntimeInit;
   readonly ports: NodePorts;
   readonly timing: Timing;
@@ -67,6 +69,12 @@ export class NodeContext {
    */
   firstId(): number {
     return Math.floor(this.ports.random.float() * FIRST_IDS);
+  }
+
+  /** Returns an id for a write that is unique among all nodes and all their starts. */
+  newWriteId(): string {
+    this.#writes += 1;
+    return new Hasher().text(this.self).text(this.bootId).number(this.#writes).hex();
   }
 
   note(level: NoteLevel, event: string, message: string, data?: Record<string, unknown>): void {

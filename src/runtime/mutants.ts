@@ -4,6 +4,16 @@
  */
 export const runtimeMutants = [
   {
+    name: 'commit-mark-ignored',
+    rule: '§7 takeover',
+    breaks: 'A node that takes over after a restart gives new ids to runs that were committed.',
+  },
+  {
+    name: 'tables-not-sent',
+    rule: '§7 tables',
+    breaks: 'A cell closes without sending its replicated tables to the merge target.',
+  },
+  {
     name: 'assign-before-commit',
     rule: '§6 plan on append',
     breaks: 'A claim is sent to its node when it is appended, under the fence that it will have.',

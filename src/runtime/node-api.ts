@@ -12,6 +12,7 @@ import type { Json, RunPhase, RunSpec } from '../core/cell/types.ts';
 import { isSkeinError, SkeinError } from '../errors.ts';
 import { INVENTORY_LEVEL } from '../protocol/blob-codec.ts';
 import { TEXT_LENGTH_MAX } from '../protocol/limits.ts';
+import type { WriteRequest } from '../protocol/messages.ts';
 import type { EncodedSpec } from '../protocol/spec-codec.ts';
 import type {
   Activity,
@@ -122,9 +123,7 @@ export class RuntimeNodeApi implements NodeApi {
         `run ${summary.shortId} has not ended yet: only finished runs are removed`,
         { runId: summary.runId },
       );
-    await this.#ofRun(found, (number) =>
-      promise<void>(undefined, (done) => this.#runtime.removeRun(number, done)),
-    );
+    await this.#writeToRun(found, (number) => ({ type: 'removeRun', run: number }));
     return summary;
   }
 
@@ -138,11 +137,11 @@ export class RuntimeNodeApi implements NodeApi {
     const { final, summary } = found;
     if (final) throw alreadyFinal(summary);
     let late: SkeinError | undefined;
-    await this.#ofRun(found, (number) =>
-      promise<void>(undefined, (done) =>
-        this.#runtime.cancelRun(number, reason.slice(0, TEXT_LENGTH_MAX), done),
-      ),
-    ).catch((error: unknown) => {
+    await this.#writeToRun(found, (number) => ({
+      type: 'cancel',
+      run: number,
+      reason: reason.slice(0, TEXT_LENGTH_MAX),
+    })).catch((error: unknown) => {
       if (!isSkeinError(error, 'RUN_FINAL')) throw error;
       late = error;
     });
@@ -164,11 +163,12 @@ export class RuntimeNodeApi implements NodeApi {
     const found = await this.#resolve(run, { consistency: 'strong' });
     const { final, summary } = found;
     if (final) throw alreadyFinal(summary);
-    await this.#ofRun(found, (number) =>
-      promise<void>(undefined, (done) =>
-        this.#runtime.pauseRun(number, on, reason.slice(0, TEXT_LENGTH_MAX), done),
-      ),
-    );
+    await this.#writeToRun(found, (number) => ({
+      type: 'pauseRun',
+      run: number,
+      on,
+      reason: reason.slice(0, TEXT_LENGTH_MAX),
+    }));
     const { summary: now } = await this.#resolve(summary.runId, { consistency: 'strong' });
     return { ...now, changed: (summary.paused !== null) !== on };
   }
@@ -190,9 +190,7 @@ export class RuntimeNodeApi implements NodeApi {
 
   async #pauseQueue(on: boolean, reason: string): Promise<Paused<QueueView>> {
     const before = await this.queue();
-    await promise<void>(undefined, (done) =>
-      this.#runtime.pauseQueue(on, reason.slice(0, TEXT_LENGTH_MAX), done),
-    );
+    await this.#write({ type: 'pauseQueue', on, reason: reason.slice(0, TEXT_LENGTH_MAX) });
     return { ...(await this.queue()), changed: (before.paused !== null) !== on };
   }
 
@@ -331,6 +329,19 @@ export class RuntimeNodeApi implements NodeApi {
     }
   }
 
+  #write(request: WriteRequest): Promise<void> {
+    return promise<void>(undefined, (done) => this.#runtime.write(request, done));
+  }
+
+  /** Keeps one write id when the request has to be repeated in another cell. */
+  #writeToRun(
+    found: Resolved,
+    request: (number: Resolved['number']) => WriteRequest,
+  ): Promise<void> {
+    const write = this.#runtime.context.newWriteId();
+    return this.#ofRun(found, (number) => this.#write({ ...request(number), write }));
+  }
+
   async #read(query: string, argument: Json, options: ReadOptions): Promise<Json> {
     const strong =
       options.consistency === 'strong' || (asksForLatest(argument) && this.status().quorum);
@@ -462,7 +473,7 @@ export class RuntimeNodeApi implements NodeApi {
 
   async drain(node: string, on: boolean): Promise<void> {
     const id = this.#findNode(node);
-    await promise<void>(undefined, (done) => this.#runtime.drainNode(id, on, done));
+    await this.#write({ type: 'drain', node: id, on });
   }
 
   async vouch(text: string, by: string): Promise<void> {
@@ -475,7 +486,7 @@ export class RuntimeNodeApi implements NodeApi {
       ({ nodeId, name }) => name === text || nodeId === text || nodeId.endsWith(text),
     );
     const id = found.length === 1 ? found[0]!.nodeId : this.#findNode(text);
-    await promise<void>(undefined, (done) => this.#runtime.vouch(id, by, done));
+    await this.#write({ type: 'vouch', node: id, by });
   }
 
   async recoverCluster(): Promise<void> {

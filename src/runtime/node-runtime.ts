@@ -6,7 +6,7 @@ import type { CellId, LogIndex, NodeId, RunId, RunNumber } from '../core/lib/ids
 import type { CellEvent, Json, RunSpec } from '../core/cell/types.ts';
 import { mutant } from '../core/lib/mutants.ts';
 import { SkeinError } from '../errors.ts';
-import type { LeaderHint, MachineRoom } from '../protocol/messages.ts';
+import type { LeaderHint, MachineRoom, WriteRequest } from '../protocol/messages.ts';
 import type { EncodedSpec } from '../protocol/spec-codec.ts';
 import type { CellPhase } from './api.ts';
 import { Blobs } from './blobs/blobs.ts';
@@ -54,6 +54,13 @@ const WRITE_TIMEOUT_MS = 30_000;
 
 /** Elections that are remembered. */
 const LEADERS_KEPT = 100;
+
+/** After these events the cell may have become established, which its beacon has to say. */
+const establishes: ReadonlySet<CellEvent['type']> = new Set([
+  'runSubmitted',
+  'nodeDrain',
+  'queuePaused',
+]);
 
 export class NodeRuntime {
   readonly context: NodeContext;
@@ -427,22 +434,14 @@ export class NodeRuntime {
     });
   }
 
-  cancelRun(run: RunNumber, reason: string, done: GatewayDone<void>): void {
-    this.#gateway.cancel(run, reason, WRITE_TIMEOUT_MS, done);
-  }
-
-  drainNode(node: NodeId, on: boolean, done: GatewayDone<void>): void {
-    this.#gateway.drain(node, on, WRITE_TIMEOUT_MS, done);
-  }
-
-  /** Somebody has seen that this node is off. */
-  vouch(node: NodeId, by: string, done: GatewayDone<void>): void {
-    this.#gateway.vouch(node, by, WRITE_TIMEOUT_MS, done);
+  /** Records a cancel, a pause, a drain or any other write that makes no run. */
+  write(request: WriteRequest, done: GatewayDone<void>): void {
+    this.#gateway.write(request, WRITE_TIMEOUT_MS, done);
   }
 
   /** Goes on with all runs, since somebody says that whoever is out of reach is gone for good. */
-  recoverCluster(done: GatewayDone<void>): void {
-    if (this.phase !== 'stalled') return this.#gateway.insist(WRITE_TIMEOUT_MS, done);
+  recoverCluster(done: GatewayDone<void>, write = this.context.newWriteId()): void {
+    if (this.phase !== 'stalled') return this.write({ type: 'insist', write }, done);
     if (this.host.restorable !== undefined) {
       this.#finder.restore(false);
       return done(undefined);
@@ -455,10 +454,6 @@ export class NodeRuntime {
     done(undefined);
   }
 
-  removeRun(run: RunNumber, done: GatewayDone<void>): void {
-    this.#gateway.remove(run, WRITE_TIMEOUT_MS, done);
-  }
-
   rerun(
     request: Parameters<Gateway['rerun']>[0],
     done: GatewayDone<{
@@ -468,14 +463,6 @@ export class NodeRuntime {
     }>,
   ): void {
     this.#gateway.rerun(request, WRITE_TIMEOUT_MS, done);
-  }
-
-  pauseRun(run: RunNumber, on: boolean, reason: string, done: GatewayDone<void>): void {
-    this.#gateway.pauseRun(run, on, reason, WRITE_TIMEOUT_MS, done);
-  }
-
-  pauseQueue(on: boolean, reason: string, done: GatewayDone<void>): void {
-    this.#gateway.pauseQueue(on, reason, WRITE_TIMEOUT_MS, done);
   }
 
   /** From this node's own copy of the state where that will do; from the leader if `strong`. */
@@ -515,7 +502,7 @@ export class NodeRuntime {
     if (news.length > 0) this.feed.push(index, news, replica.state, replica.logNow);
     for (const event of events) {
       if (event.type === 'closed') this.#finder.closed(event.senior);
-      if (event.type === 'runSubmitted') this.discovery.publishIfChanged();
+      if (establishes.has(event.type)) this.discovery.publishIfChanged();
       if (event.type === 'runRetired' && event.asked) noteRemoved(replica.state, event.blobs);
     }
   }

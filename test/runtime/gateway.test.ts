@@ -214,7 +214,9 @@ test('a leader without a connection is not taken for an old version: it is waite
   fixture.gateway.submit(spec([module('a', [], { condition })]), 'key', 30_000, (error, reply) =>
     fixture.done.push(error?.message ?? reply),
   );
-  fixture.gateway.remove(5, 30_000, (error) => fixture.done.push(error?.message));
+  fixture.gateway.write({ type: 'removeRun', run: 5 }, 30_000, (error) =>
+    fixture.done.push(error?.message),
+  );
   assert.equal(fixture.take('forward').length, 0);
   fixture.fake.pass(500);
   assert.deepEqual(fixture.done, []);

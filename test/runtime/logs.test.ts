@@ -353,7 +353,10 @@ test('what is cancelled is heard to its last line, live and afterwards', () => {
   const reader = new Reader(lab, watcher, lab.module, { follow: true });
   lab.until('lines', () => reader.lines >= 5, 5000, 1);
   lab.at(lab.leader, (runtime) =>
-    runtime.cancelRun(modules(lab)[0]!.run.number, '', () => undefined),
+    runtime.write(
+      { type: 'cancel', run: modules(lab)[0]!.run.number, reason: '' },
+      () => undefined,
+    ),
   );
   lab.until('the end', () => reader.ended, 30_000, 5);
   assert.deepEqual(reader.events.at(-1), { type: 'end', phase: 'cancelled', final: true });

@@ -84,7 +84,7 @@ test('a node without requests, results and watches has no timer for them', () =>
   const watches = new WatchClient(context, { target, local: () => undefined });
   assert.equal(kernel.queued, 0);
   let failed = 0;
-  gateway.cancel(1, 'for a test', 1000, () => {
+  gateway.write({ type: 'cancel', run: 1, reason: 'for a test' }, 1000, () => {
     failed += 1;
   });
   const end = watches.watch(0, undefined, () => undefined);

@@ -91,3 +91,10 @@ export function cancelledFor({ phase, reason, flow }: RunRecord): string | undef
   if (phase === 'cancelled') return reason;
   return flow?.ending?.cancelled === true ? flow.ending.reason : undefined;
 }
+
+/** Whether an effectful module of a live run has started. */
+export function hasEffects({ modules }: RunRecord): boolean {
+  return modules.some(
+    (module) => specOf(module).effectful && module.fence + module.acceptedFence !== 0,
+  );
+}

@@ -8,10 +8,6 @@ import { runOfEntry } from '../lib/ids.ts';
 import { mutant } from '../lib/mutants.ts';
 import { PlainReader, damaged, type Plain } from '../lib/plain.ts';
 import { specOf } from './accessors.ts';
-import { awaitCarrier, isUnderWay } from './carried-claims.ts';
-import { raiseFences } from './fences.ts';
-import { cancelRun, maybeEndRun, moduleEvent } from './finish.ts';
-import { dropRecord } from './retention.ts';
 import { takeTimes } from './foreign-times.ts';
 import {
   eventPosition,
@@ -23,26 +19,22 @@ import {
   passEvents,
   readRival,
   rivalPlain,
-  setHomes,
   type Home,
   type Rival,
 } from './kin.ts';
+import { TABLES_LEVEL } from './level.ts';
 import { ITEMS_PER_ENTRY_MAX, REQUEST_KEYS_MAX } from './limits.ts';
-import { queuePause, runPause } from './pause.ts';
+import { endNow, importLegacyRun, mergeLegacyRun } from './merge/legacy-runs.ts';
+import { importRun, mergeRun } from './merge/runs.ts';
+import { migratedTables, migrateRun } from './migration.ts';
+import type { Writable } from './mutate.ts';
+import { queuePause } from './pause.ts';
 import { ok, refuse, type Applied } from './reply.ts';
-import {
-  addPart,
-  answeredRun,
-  lastPartOf,
-  rememberForeignKeys,
-  rememberRunOf,
-  type ForeignRequest,
-} from './requests.ts';
-import { insertRun, readForeignRun, readPause } from './restore.ts';
+import { addPart, lastPartOf, rememberForeignKeys, type ForeignRequest } from './requests.ts';
+import { readForeignRun, readPause } from './restore.ts';
 import { absentNodes, addAbsent, setRival } from './rivals.ts';
 import { isFinal, isRunFinal, type CellState, type Pause, type RunRecord } from './state.ts';
 import {
-  hasGivenWay,
   isForgottenTwin,
   isPreferred,
   isTwinKey,
@@ -51,7 +43,9 @@ import {
   twinKey,
 } from './twins.ts';
 import type { CellEvent, Command } from './types.ts';
-import { unite } from './unite.ts';
+import { mergeTables } from './tables/rows.ts';
+import { readTables, tablesPlain } from './tables/snapshot.ts';
+import { readWrites, rememberWrites, writesPlain } from './writes.ts';
 
 /** From this level on, a rival that both cells know waits for the nodes that either of them waits for. */
 const UNITED_RIVALS_LEVEL = 5;
@@ -83,18 +77,20 @@ export interface Sender {
   readonly now: number;
   /** When it parted from the cell that it was before, by that time; 0 if it never did. */
   readonly partedAt: number;
+  /** The level of the sending cell. Versions before `TABLES_LEVEL` do not send it, and ignore it. */
+  readonly level: number;
 }
 
 export function senderOf(state: CellState, now: number): Sender {
-  return { position: eventPosition(state), now, partedAt: partedAt(state) };
+  return { position: eventPosition(state), now, partedAt: partedAt(state), level: state.level };
 }
 
 function partedAt({ kin }: CellState): number {
   return kin.rivals.get(kin.former.at(-1)?.id as CellId)?.since ?? 0;
 }
 
-function senderPlain({ position, now, partedAt }: Sender): Plain {
-  return [position, now, partedAt];
+function senderPlain({ position, now, partedAt, level }: Sender): Plain {
+  return [position, now, partedAt, level];
 }
 
 export function householdPlain(sender: Sender, household: Household): Plain {
@@ -120,6 +116,11 @@ export function householdPlain(sender: Sender, household: Household): Plain {
  */
 export function runParcel(sender: Sender, homes: readonly Home[], plain: Plain): Plain {
   return ['run', senderPlain(sender), homes.map(({ cell, number }) => [cell, number]), plain];
+}
+
+/** The replicated tables, and the writes that a client may still resend to the other cell. */
+export function tablesParcel(sender: Sender, { tables, writes }: CellState): Plain {
+  return ['tables', senderPlain(sender), tablesPlain(tables), writesPlain(writes)];
 }
 
 /** One parcel, in as many entries as it takes. */
@@ -157,16 +158,14 @@ function unpack(state: CellState, cell: CellId, reader: PlainReader, events: Cel
   if (what === 'cell') {
     const household = readHousehold(reader);
     takeHousehold(state, cell, household, events);
-    if (isNews(state, sender, household.queuePaused))
-      events.push(
-        ...queuePause(state, {
-          type: 'queuePause',
-          now: 0,
-          on: true,
-          reason: household.queuePaused.reason,
-        }).events,
-      );
+    if (Math.min(sender.level, state.level) < TABLES_LEVEL)
+      takeLegacyFlags(state, sender, household, events);
     passEvents(state, sender.position);
+  } else if (what === 'tables' && state.level >= TABLES_LEVEL) {
+    const [tables, writes] = [readTables(reader.list()), readWrites(reader.list())];
+    events.push(...mergeTables(state, tables));
+    rememberWrites(state, writes);
+    state.sharedRevision = state.appliedIndex;
   } else if (what === 'run') {
     const homes = reader.list().map((item): Home => {
       const home = new PlainReader(item, 'home');
@@ -177,11 +176,34 @@ function unpack(state: CellState, cell: CellId, reader: PlainReader, events: Cel
   } else throw damaged(`${what} is not known`);
 }
 
+/** A cell without tables sends its drains and its pause in the merge header, and knows nothing of deletions. */
+function takeLegacyFlags(
+  state: CellState,
+  sender: Sender,
+  { drained, queuePaused }: Household,
+  events: CellEvent[],
+): void {
+  const pause = isNews(state, sender, queuePaused) ? queuePaused : null;
+  if (state.level >= TABLES_LEVEL) {
+    events.push(...mergeTables(state, migratedTables(drained, pause)));
+    return;
+  }
+  for (const node of drained) state.drained.add(node);
+  if (pause === null) return;
+  const command = { type: 'queuePause', now: 0, on: true, reason: pause.reason } as const;
+  events.push(...queuePause(state, command).events);
+}
+
 /** Sequences of events stay whole numbers. */
 const POSITION_MAX = 2 ** 32;
 
 function readSender(reader: PlainReader): Sender {
-  const sender = { position: reader.count(), now: reader.count(), partedAt: reader.count() };
+  const sender = {
+    position: reader.count(),
+    now: reader.count(),
+    partedAt: reader.count(),
+    level: reader.remaining > 0 ? reader.count() : 0,
+  };
   if (sender.position > POSITION_MAX) throw damaged(`a cell at entry ${sender.position}`);
   return sender;
 }
@@ -225,7 +247,7 @@ function readHousehold(reader: PlainReader): Household {
 function takeHousehold(
   state: CellState,
   cell: CellId,
-  { absent, exclusive, requests, requestHorizon, nodeNames, drained, rivals }: Household,
+  { absent, exclusive, requests, requestHorizon, nodeNames, rivals }: Household,
   events: CellEvent[],
 ): void {
   const known = state.kin.rivals.get(cell);
@@ -275,7 +297,6 @@ function takeHousehold(
   );
   for (const [node, name] of nodeNames)
     if (!state.nodeNames.has(node)) state.nodeNames.set(node, name);
-  for (const node of drained) state.drained.add(node);
 }
 
 /** Of its own past, and of those that it waits for, this cell knows best. */
@@ -296,12 +317,6 @@ function endForgotten(state: CellState, request: ForeignRequest, events: CellEve
     endNow(state, own, `${TWIN_REASON} where the rest of the cluster was`, events);
 }
 
-/** Without cleaning up. */
-function endNow(state: CellState, run: RunRecord, reason: string, events: CellEvent[]): void {
-  cancelRun(state, run, reason, events);
-  if (!isRunFinal(run.phase)) cancelRun(state, run, reason, events);
-}
-
 function takeRun(
   state: CellState,
   sender: Sender,
@@ -312,35 +327,24 @@ function takeRun(
   const [home] = homes;
   if (home === undefined) throw damaged('a run from nowhere');
   const number = runOfEntry(state.appliedIndex);
-  const run = readForeignRun(state.hooks, plain, { home, number });
+  const run: Writable<RunRecord> = readForeignRun(state, plain, { home, number });
   if (!mutant(state.hooks, 'foreign-times-kept')) takeTimes(run, state.now - sender.now);
+  const isLegacy = state.level < TABLES_LEVEL;
   const known = knownAs(state, homes, run.requestKey);
   const own = state.runs.get(known ?? 0);
+  const pause = isNews(state, sender, run.paused) ? run.paused : null;
+  if (!isLegacy && sender.level < TABLES_LEVEL && !isRunFinal(run.phase)) {
+    migrateRun(run);
+    if (own !== undefined && pause === null) run.pauses = null;
+  }
   if (known === undefined) {
     if (!isForgottenTwin(state, homes, run.requestKey))
-      insert(state, homes.filter(isFree), run, events);
+      (isLegacy ? importLegacyRun : importRun)(state, homes.filter(isFree), run, events);
   } else if (own !== undefined) {
     const all = [...homesOf(state, known), ...homes];
     const each = all.filter((one, at) => all.findIndex((other) => isSameHome(one, other)) === at);
-    if (own.phase === 'failed' && run.phase === 'succeeded') {
-      dropRecord(state, own);
-      insert(state, each, run, events);
-    } else {
-      if (each.length > 1) setHomes(state, known, each);
-      raiseFences(state, run);
-      unite(state, own, run, events);
-      if (isNews(state, sender, run.paused))
-        events.push(
-          ...runPause(state, {
-            type: 'runPause',
-            now: 0,
-            run: known,
-            on: true,
-            reason: run.paused.reason,
-          }).events,
-        );
-      events.push({ type: 'runAdopted', run: known });
-    }
+    if (isLegacy) mergeLegacyRun(state, each, own, run, pause, events);
+    else mergeRun(state, each, own, run, events);
   }
   state.established = true;
 
@@ -376,37 +380,4 @@ function knownAs(
     if (isKnown) return number;
   }
   return undefined;
-}
-
-function insert(
-  state: CellState,
-  homes: readonly Home[],
-  run: RunRecord,
-  events: CellEvent[],
-): void {
-  const answered = answeredRun(state, run.requestKey);
-  const before = answered !== undefined && hasGivenWay(state, answered) ? undefined : answered;
-  setHomes(state, run.number, homes);
-  insertRun(state, run);
-  raiseFences(state, run);
-  if (before === undefined) rememberRunOf(state, run);
-  if (!isRunFinal(run.phase)) goOn(state, run, before, events);
-  events.push({ type: 'runAdopted', run: run.number });
-}
-
-/** @param before what its request key had led to here. */
-function goOn(
-  state: CellState,
-  run: RunRecord,
-  before: RunRecord | undefined,
-  events: CellEvent[],
-): void {
-  for (const module of run.modules) if (isUnderWay(module)) awaitCarrier(state, module);
-  events.push({ type: 'runSubmitted', run: run.number, runId: run.runId, at: state.now });
-  for (const module of run.modules)
-    if (!isFinal(module.phase) && module.waitingOn === 0) events.push(moduleEvent(state, module));
-  // Its client asked here, too, when nobody answered there.
-  if (before !== undefined && before.phase !== 'failed')
-    endNow(state, run, `${TWIN_REASON} ${before.shortId}`, events);
-  else maybeEndRun(state, run, events);
 }

@@ -15,16 +15,20 @@ import { cancelRun } from './finish.ts';
 import { removeRun, retire } from './retention.ts';
 import { hedgeBatch } from './hedges.ts';
 import { invalidate } from './invalidate.ts';
+import { TABLES_LEVEL } from './level.ts';
 import { ITEMS_PER_ENTRY_MAX, NAME_LENGTH_MAX, NOW_MAX_MS } from './limits.ts';
-import { queuePause, runPause } from './pause.ts';
+import { raiseLevel } from './migration.ts';
+import { nodeDrain, queuePause, runPause } from './pause.ts';
 import { ok, refuse, type Applied } from './reply.ts';
 import { results } from './results.ts';
 import { addAbsent, endRival, insist, vouch } from './rivals.ts';
 import { reuse } from './reuse.ts';
-import { nodeDrain, sessionExpire, sessionOpen } from './sessions.ts';
+import { sessionExpire, sessionOpen } from './sessions.ts';
 import { isRunFinal, timeAfter, type CellState } from './state.ts';
 import { prepareSubmit, submit, submitPart, type PreparedRun } from './submit.ts';
+import { put, remove } from './tables/rows.ts';
 import type { CellEvent, Command } from './types.ts';
+import { applyOnce } from './writes.ts';
 
 export type { Applied } from './reply.ts';
 export type { CellState } from './state.ts';
@@ -79,13 +83,13 @@ function applyPrepared(
       events: [],
     };
   // What another cell has taken over stays as it was then.
-  if (state.closedFor !== '' && (movingTo !== '' || refusedWhenClosed.has(command.type))) {
+  if (state.closedFor !== '' && (movingTo !== '' || isRefusedWhenClosed(state, command))) {
     return {
       reply: refuse('CELL_CLOSED', `this cell was closed in favour of ${state.closedFor}`),
       events: [],
     };
   }
-  return applyFounded(state, index, command, prepared);
+  return applyOnce(state, command, () => applyFounded(state, index, command, prepared));
 }
 
 /** An entry without a command (noop, config) was applied. */
@@ -107,6 +111,12 @@ const refusedWhenClosed: ReadonlySet<Command['type']> = new Set([
   'reuse',
   'close',
 ]);
+
+/** A cell that is about to be wiped must not acknowledge a row. */
+function isRefusedWhenClosed({ level }: CellState, { type }: Command): boolean {
+  const writesRow = type === 'put' || type === 'nodeDrain' || type === 'queuePause';
+  return refusedWhenClosed.has(type) || (writesRow && level >= TABLES_LEVEL);
+}
 
 /** What would begin something new. */
 const refusedWhenMoving: ReadonlySet<Command['type']> = new Set([
@@ -145,7 +155,7 @@ function applyFounded(
     case 'results':
       return results(state, command);
     case 'nodeDrain':
-      return nodeDrain(state, command.node, command.on);
+      return nodeDrain(state, command);
     case 'retire': {
       if (command.runs.length > ITEMS_PER_ENTRY_MAX)
         return {
@@ -190,6 +200,10 @@ function applyFounded(
       return move(state, command.senior);
     case 'adopt':
       return adopt(state, command);
+    case 'put':
+      return put(state, command);
+    case 'delete':
+      return remove(state, command);
     default:
       return unreachable(command);
   }
@@ -236,7 +250,7 @@ function raise(state: CellState, level: number): Applied {
       reply: refuse('REQUEST_INVALID', `this cell is at level ${state.level} already`),
       events: [],
     };
-  state.level = level;
+  raiseLevel(state, level);
   return { reply: ok, events: [] };
 }
 
@@ -255,6 +269,7 @@ function close(
 ): Applied {
   const isTaken =
     state.kin.movingTo === senior &&
+    state.sharedRevision <= upTo &&
     [...state.runs.values()].every(({ revision }) => revision <= upTo);
   if (state.established && !isTaken)
     return {

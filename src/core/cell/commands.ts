@@ -21,7 +21,12 @@ import {
   type Infer,
 } from '../../records/shape.ts';
 import type { CellId, Fence, MemberId, NodeId, RunNumber, SessionId } from '../lib/ids.ts';
-import { ITEMS_PER_ENTRY_MAX, MODULES_PER_RUN_MAX, NAME_LENGTH_MAX } from './limits.ts';
+import {
+  ITEMS_PER_ENTRY_MAX,
+  MODULES_PER_RUN_MAX,
+  NAME_LENGTH_MAX,
+  ROW_VALUE_LENGTH_MAX,
+} from './limits.ts';
 import type { FilesRef, Outcome, RunSpec } from './types.ts';
 
 /** Characters of a reason that somebody gave; the cell keeps fewer. */
@@ -35,6 +40,10 @@ const node = text<NodeId>(NAME_LENGTH_MAX);
 const cell = text<CellId>(NAME_LENGTH_MAX);
 const run = whole<RunNumber>(0, Number.MAX_SAFE_INTEGER);
 const session = whole<SessionId>(0, Number.MAX_SAFE_INTEGER);
+/** Identifies a write, so that a resent copy is applied only once (`writes.ts`). */
+const write = added(5, name);
+/** An older node works for the cell, so the run gets idempotency keys that such a node can compute. */
+const legacyKeys = added(5, flag);
 
 /** A claim of a module under its fence, which names one execution. */
 export interface RunningClaim {
@@ -129,6 +138,7 @@ export function commandShape(parts: CommandParts) {
       capabilities,
       /** Claims from an earlier session of the same process that the node still executes. */
       running,
+      write,
     }),
     /** A node takes part no more, so that others get what it had claimed. */
     sessionExpire: struct({
@@ -137,14 +147,21 @@ export function commandShape(parts: CommandParts) {
       reason: choice('silent', 'socket', 'left', 'superseded'),
     }),
     /** A new run, unless there is one with this request key. */
-    submit: struct({ now: time, requestKey: name, spec }),
+    submit: struct({ now: time, requestKey: name, spec, legacyKeys }),
     /**
      * A part of a Submit that is too large for one entry: `bytes` is a piece of its encoding. The last part makes the
      * run.
      */
-    submitPart: struct({ now: time, requestKey: name, part: count, parts: count, bytes }),
+    submitPart: struct({
+      now: time,
+      requestKey: name,
+      part: count,
+      parts: count,
+      bytes,
+      legacyKeys,
+    }),
     /** Ends a run, and with it all that it executes. */
-    cancel: struct({ now: time, run, reason }),
+    cancel: struct({ now: time, run, reason, write }),
     /** Gives modules to sessions. Each claim gets a fence, or 0 when it is refused. */
     claimBatch: struct({ now: time, claims }),
     /** Ends claims that have no result. */
@@ -152,7 +169,7 @@ export function commandShape(parts: CommandParts) {
     /** Records what executions came to. `jitter`, in [0, 1), spreads the waits before their retries. */
     results: struct({ now: time, jitter: time, items: results }),
     /** `on`: the node gets no new work, until it is off. */
-    nodeDrain: struct({ now: time, node, on: flag }),
+    nodeDrain: struct({ now: time, node, on: flag, write }),
     /** Forgets finished runs, which are too old or too many. */
     retire: struct({ now: time, runs: values(run, ITEMS_PER_ENTRY_MAX) }),
     /** Ends this cell, whose nodes then join `senior`. Refused while it has a run that the senior one has not. */
@@ -165,9 +182,9 @@ export function commandShape(parts: CommandParts) {
       seniorNodes: added(5, values(node, ITEMS_PER_ENTRY_MAX)),
     }),
     /** `on`: no more modules of this run are claimed, until it is off. */
-    runPause: struct({ now: time, run, on: flag, reason }),
+    runPause: struct({ now: time, run, on: flag, reason, write }),
     /** `on`: no more modules of any run are claimed, until it is off. */
-    queuePause: struct({ now: time, on: flag, reason }),
+    queuePause: struct({ now: time, on: flag, reason, write }),
     /** Gives claimed modules to a second session each, on another node (`hedges.ts`). Answered as a ClaimBatch. */
     hedgeBatch: struct({ now: time, claims }),
     /** Takes over results of earlier runs, for ready modules that would do the same work on the node of that session. */
@@ -182,6 +199,7 @@ export function commandShape(parts: CommandParts) {
       run,
       failedOnly: flag,
       modules: added(0, values(count, MODULES_PER_RUN_MAX), []),
+      legacyKeys,
     }),
     /** Notes copies of files that were made after a result was recorded, or that are gone. */
     holders: struct({ now: time, items: list(holderItem, ITEMS_PER_ENTRY_MAX) }),
@@ -201,18 +219,29 @@ export function commandShape(parts: CommandParts) {
     /** Every member understands this `LEVEL`: from here on the log may hold what came with it. */
     level: struct({ now: time, level: count }),
     /** Forgets a finished run before its time, since somebody asked for it. */
-    remove: struct({ now: time, run }),
+    remove: struct({ now: time, run, write }),
     /** What conditions came to that also read results and outputs. */
     decide: struct({ now: time, items: list(decision(bytes), ITEMS_PER_ENTRY_MAX) }),
     /** Another cell, which has runs of this one, has ended; or what it had given away has. */
-    rival: struct({ now: time, cell, to: choice('over', 'gone') }),
+    rival: struct({ now: time, cell, to: choice('over', 'gone'), write }),
     /** Somebody has seen that a node is off, which could lead another cell. `by`: who says so, or what. */
-    vouch: struct({ now: time, node, by: reason }),
+    vouch: struct({ now: time, node, by: reason, write }),
     /** Goes on with the runs that were left to another cell, since somebody says that it is gone for good. */
-    insist: struct({ now: time }),
+    insist: struct({ now: time, write }),
     /** A senior cell takes this one in, and nothing new is begun until it closes; '' when that came to nothing. */
-    move: struct({ now: time, senior: text<CellId | ''>(NAME_LENGTH_MAX) }),
+    move: struct({ now: time, senior: text<CellId | ''>(NAME_LENGTH_MAX), write }),
     /** A part of what another cell has (`adopt.ts`). The last one makes it take effect. */
     adopt: struct({ now: time, cell, key: name, part: count, parts: count, bytes }),
+    /** Writes a row of a replicated table. `row` names one of several rows of the key, and is usually ''. */
+    put: struct({
+      now: time,
+      table: name,
+      key: name,
+      row: name,
+      value: text(ROW_VALUE_LENGTH_MAX),
+      write,
+    }),
+    /** Deletes the rows of a key in a replicated table, or only `row` if that is not ''. */
+    delete: struct({ now: time, table: name, key: name, row: name, write }),
   });
 }

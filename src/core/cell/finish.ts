@@ -2,6 +2,7 @@
  * How modules and runs end: success frees children, failure skips descendants, the last end makes the run final. In a run
  * with conditions every end counts, and `conditions.ts` says what follows.
  */
+import { PAUSE_KEY } from '../../records/tables.ts';
 import { assert } from '../lib/assert.ts';
 import { mutant } from '../lib/mutants.ts';
 import { FINISHED_MODULES_MAX, LIVE_MODULES_MAX, REASON_LENGTH_MAX, UNDER_ALL } from './limits.ts';
@@ -20,6 +21,7 @@ import { clip, dropClaim, editModule, editRun, setOutcome, setPhase } from './mu
 import { liveFences, moduleName, specOf } from './accessors.ts';
 import { appendItems, countItems, expansionOf, itemsOf } from './foreach.ts';
 import { leaveGroup, waitsForTurn } from './groups.ts';
+import { recordDeferred } from './merge/results.ts';
 import { ownFailure } from './outcome.ts';
 import { titleInLog } from './item-names.ts';
 import {
@@ -34,6 +36,7 @@ import {
   type RunRecord,
 } from './state.ts';
 import { summarise } from './summary.ts';
+import { deleteRows } from './tables/table.ts';
 import type { CellEvent, ModulePhase, Outcome, RunPhase } from './types.ts';
 import { nextWave, restPhase, type Waves } from './waves.ts';
 
@@ -539,16 +542,18 @@ function endRun(
   writable.phase = phase;
   writable.finishedAt = state.now;
   writable.reason = clip(reason, REASON_LENGTH_MAX);
-  writable.paused = null;
+  Object.assign(writable, { paused: null, pauses: null, legacyKeyPrefix: '', turn: 0 });
   writable.waves = null;
   if (run.flow !== null) forgetFlow(run);
   run.unconfirmed.clear();
+  const hasNewResults = run.deferred !== null && recordDeferred(state, run);
   summarise(state, run);
   state.liveModules -= run.modules.length;
   state.finishedModules += run.modules.length;
   state.finishedBytes += run.valuesBytes + run.tailsLength;
   state.finished.set(run.number, run);
   events.push({ type: 'runFinal', run: run.number, runId: run.runId, phase, at: state.now });
+  if (hasNewResults) events.push({ type: 'runAdopted', run: run.number });
   leaveGroup(state, run, events);
 }
 
@@ -563,15 +568,17 @@ function forgetFlow(run: RunRecord): void {
  * Every open module becomes `cancelled` at this index, and nothing of the run is claimed afterwards; but for those whose
  * condition holds in a run that is cancelled. They end when somebody cancels it once more. A run that waits for its turn has
  * done nothing, and cleans up nothing.
+ * @param cleansUp false ends the run at once, without its clean-up.
  */
 export function cancelRun(
   state: CellState,
   run: RunRecord,
   reason: string,
   events: CellEvent[],
+  cleansUp = true,
 ): void {
   const { flow } = run;
-  const hasTurn = !waitsForTurn(state, run);
+  const hasTurn = cleansUp && !waitsForTurn(state, run);
   const isFirst = flow !== null && flow.ending?.cancelled !== true && hasTurn;
   if (isFirst && !mutant(state.hooks, 'clean-up-cancelled')) {
     const { phase, reason: before } = flow.ending ?? { phase: 'cancelled', reason };
@@ -611,6 +618,7 @@ function cleanUp(state: CellState, run: RunRecord, ending: Ending, events: CellE
   if (run.paused !== null)
     events.push({ type: 'runPaused', run: run.number, runId: run.runId, on: false, at: state.now });
   writable.paused = null;
+  if (run.pauses !== null) deleteRows(run.pauses, PAUSE_KEY);
   writable.phase = run.startedAt === 0 ? 'queued' : 'running';
   for (const module of run.modules) {
     // Those that still wait for others are judged when these have ended; items go with their module, or by themselves.

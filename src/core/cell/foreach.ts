@@ -106,6 +106,15 @@ export function valuesOfNeed(run: RunRecord, position: number): Outcome['values'
   return values;
 }
 
+/** Call when an item of a module that has ended gets another result. */
+export function forgetGathered(template: ModuleRecord): void {
+  const { outcome } = template;
+  gathered.delete(outcome ?? template);
+  if (outcome === null) return;
+  giversByOutcome.delete(outcome);
+  startsByOutcome.delete(outcome);
+}
+
 /** The values that an item gets from one of its needs, without the list that it is an item of. */
 export function valuesForItem(item: ModuleRecord, position: number): Outcome['values'] {
   const values = valuesOfNeed(item.run, position);

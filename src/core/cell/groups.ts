@@ -1,7 +1,7 @@
 /**
  * Runs with `concurrency`: of those that name the same group at most one is under way. The one that came first has its turn,
- * and the others wait in the order in which they came. So all of this follows from which runs live, and nothing of it is
- * stored. As with a limit (`seats.ts`) an execution that was only told to stop counts until it has: the next run does not
+ * and the others wait in the order in which they came; a merge may change that order (`turn`). Groups are derived from the
+ * live runs. As with a limit (`seats.ts`) an execution that was only told to stop counts until it has: the next run does not
  * begin beside it.
  */
 import type { RunNumber } from '../lib/ids.ts';
@@ -26,7 +26,7 @@ export interface Ahead {
 }
 
 /** Capital letters make no other group, as at GitHub. Only those of ASCII: which others there are depends on the Node.js. */
-function keyOf(name: string): string {
+export function groupKeyOf(name: string): string {
   return ownKey(`group ${name.replace(/[A-Z]+/g, (letters) => letters.toLowerCase())}`);
 }
 
@@ -34,11 +34,24 @@ function keyOf(name: string): string {
 export function joinGroup({ groups }: CellState, run: RunRecord): void {
   const { concurrency } = run.spec;
   if (concurrency === undefined) return;
-  const key = keyOf(concurrency.group);
+  const key = groupKeyOf(concurrency.group);
   const group = groups.get(key) ?? { key, runs: new Set() };
   groups.set(key, group);
   group.runs.add(run);
   (run as { group: Group | null }).group = group;
+}
+
+/** Puts the runs of a group in the order of their turns. */
+export function sortGroup({ runs }: Group): void {
+  const sorted = [...runs].sort((a, b) => a.turn - b.turn || a.number - b.number);
+  runs.clear();
+  for (const run of sorted) runs.add(run);
+}
+
+/** The turn that puts a new run at the end of its group. */
+export function lastTurn({ groups }: CellState, { spec: { concurrency } }: RunRecord): number {
+  const group = concurrency === undefined ? undefined : groups.get(groupKeyOf(concurrency.group));
+  return [...(group?.runs ?? [])].at(-1)?.turn ?? 0;
 }
 
 /** It has ended. */
@@ -54,7 +67,7 @@ export function leaveGroup(state: CellState, run: RunRecord, events: CellEvent[]
 
 /** Runs that wait in a group. */
 export function waitingIn({ groups }: CellState, { group }: Concurrency): number {
-  return Math.max(0, (groups.get(keyOf(group))?.runs.size ?? 0) - 1);
+  return Math.max(0, (groups.get(groupKeyOf(group))?.runs.size ?? 0) - 1);
 }
 
 function firstOf({ runs }: Group): RunRecord | undefined {

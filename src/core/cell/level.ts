@@ -22,6 +22,10 @@
  *    Messages of Raft name members by their disks alone. Commit d70089f, the fourth release.
  * 4: A cell remembers the twins that it has forgotten, and raises fences by a spread of its own.
  *    Commit 97e97275, the fifth release.
- * 5: The current version.
+ * 5: The current version. Drains and pauses are rows of replicated tables, and commands have write ids. A merge keeps every
+ *    success, orders concurrency groups and carries runs of any size. Idempotency keys are derived from the request.
  */
 export const LEVEL = 5;
+
+/** The level that introduced replicated tables, write ids and the merge rules in `merge/`. */
+export const TABLES_LEVEL = 5;

@@ -1,5 +1,6 @@
 /** Every bound that the reducer enforces. All are part of the log's meaning: a change needs a new protocol version. */
 export * from '../../records/limits.ts';
+export { DRAINED_NODES_MAX } from '../../records/tables.ts';
 
 // ── A run ────────────────────────────────────────────────────────────────────────────────────────────────────────
 export const NEEDS_PER_MODULE_MAX = 100_000;
@@ -74,7 +75,6 @@ export const SOURCE_BYTES_MAX = 16 * 1024 * 1024;
 export const SOURCES_BYTES_MAX = 64 * 1024 * 1024;
 /** Nodes of one cluster. @limit cluster */
 export const SESSIONS_MAX = 10_000;
-export const DRAINED_NODES_MAX = 10_000;
 /** Claims with limits that were told to stop and still hold their seats; what is over gives them up at once. */
 export const ENDING_CLAIMS_MAX = 10_000;
 export const NODE_NAMES_MAX = 10_000;
@@ -97,6 +97,16 @@ export const PARTS_PER_MERGE_CHUNK_MAX = 4096;
 export const UNFINISHED_SUBMITS_MAX = 64;
 export const UNFINISHED_BYTES_MAX = 64 * 1024 * 1024;
 export const UNFINISHED_AGE_MAX_MS = 10 * 60_000;
+
+// ── Write ids and replicated tables ──────────────────────────────────────────────────────────────────────────────
+/** Writes such as cancels and pauses that are remembered, so that a resent one is applied once. @limit cluster */
+export const WRITES_MAX = 10_000;
+/** Deletions that each replicated table remembers, so that a merge does not undo them. @limit cluster */
+export const TOMBSTONES_MAX = 100_000;
+/** Earlier versions that a row remembers. A merge reports an older one as a conflict. */
+export const ROW_HISTORY_MAX = 32;
+/** Characters of the encoded value of a row. */
+export const ROW_VALUE_LENGTH_MAX = 64 * 1024;
 
 // ── Learned durations ────────────────────────────────────────────────────────────────────────────────────────────
 export const LEARNED_PIPELINES_MAX = 64;

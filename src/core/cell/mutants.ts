@@ -4,6 +4,53 @@
  */
 export const cellMutants = [
   {
+    name: 'tombstones-dropped',
+    rule: '§7 tables',
+    breaks:
+      'A deletion from a replicated table leaves no tombstone, so a merge brings the row back.',
+  },
+  {
+    name: 'rows-do-not-establish',
+    rule: '§7 tables',
+    breaks: 'A cell that has table rows but no runs is wiped when it meets another one.',
+  },
+  {
+    name: 'run-pauses-not-merged',
+    rule: '§7 tables',
+    breaks: 'A merge ignores the pauses and resumes of a run on the other side.',
+  },
+  {
+    name: 'resent-write-applied',
+    rule: '§6 writes',
+    breaks: 'A write that is sent twice is applied twice.',
+  },
+  {
+    name: 'foreign-success-dropped',
+    rule: '§7 results',
+    breaks: 'A module that succeeded on the other side stays cancelled or skipped.',
+  },
+  {
+    name: 'live-duplicate-continues',
+    rule: '§7 duplicates',
+    breaks: 'A live run continues although its duplicate has succeeded on the other side.',
+  },
+  {
+    name: 'imported-run-goes-last',
+    rule: '§7 groups',
+    breaks: 'An imported run goes to the end of its concurrency group, even if it has started.',
+  },
+  {
+    name: 'overtaken-run-continues',
+    rule: '§7 groups',
+    breaks: 'An older run of a concurrency group starts after a newer one has published.',
+  },
+  {
+    name: 'key-from-run-id',
+    rule: '§6 idempotency',
+    breaks:
+      'The idempotency key is derived from the id of the run, so it differs between duplicates.',
+  },
+  {
     name: 'rivals-ignored',
     rule: '§7 rivals',
     breaks:

@@ -40,6 +40,15 @@ export function pastWith(
     : past.map((one) => (one === known ? execution : one));
 }
 
+/** The history of a module together with executions that ended in another cell. */
+export function pastIncluding(
+  { past }: ModuleRecord,
+  more: readonly ExecutionTimes[],
+): readonly PastExecution[] {
+  const ended = more.filter((one): one is PastExecution => one.end !== 'running');
+  return [...past, ...ended].slice(-PAST_EXECUTIONS_MAX);
+}
+
 export function memoryTaken({ memoryUsed, memoryAsked = 0 }: MemoryTaken): MemoryTaken {
   return memoryUsed === undefined ? {} : { memoryUsed, memoryAsked };
 }

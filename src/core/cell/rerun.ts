@@ -4,6 +4,8 @@ import { runOfEntry, type LogIndex } from '../lib/ids.ts';
 import type { Slice } from '../lib/slice.ts';
 import { specOf } from './accessors.ts';
 import { SUCCESS } from './conditions.ts';
+import { TABLES_LEVEL } from './level.ts';
+import { isOutdated } from './merge/results.ts';
 import type { Writable } from './mutate.ts';
 import { valuesBytes } from './summary.ts';
 import { appendItems, countItems } from './foreach.ts';
@@ -108,7 +110,7 @@ function* takeOver(
     const standing =
       !again.has(index) && needs.every((need) => taken[need] === 1) && holdsAgain(own, before);
     const items = standing ? takeItems(state, run, earlier, index) : 0;
-    if (standing && isWhole(source, own) && items === 'all') {
+    if (standing && isWhole(state, source, own) && items === 'all') {
       taken[index] = 1;
       take(state, run, run.modules[index]!, source);
     }
@@ -145,7 +147,9 @@ function holdsAgain({ condition }: ModuleSpec, before: RunRecord): boolean {
 }
 
 /** What is known to be lost is made again at once, unless it touches the world outside. */
-function isWhole({ phase, outcome, holders }: ModuleRecord, { effectful }: ModuleSpec): boolean {
+function isWhole(state: CellState, module: ModuleRecord, { effectful }: ModuleSpec): boolean {
+  const { phase, outcome, holders } = module;
+  if (state.level >= TABLES_LEVEL && !effectful && isOutdated(module)) return false;
   if (phase !== 'succeeded' || outcome === null || outcome.valuesCut === true) return false;
   return outcome.files === undefined || holders.length > 0 || effectful;
 }
@@ -179,7 +183,7 @@ function takeItems(
       expansion.open--;
       continue;
     }
-    if (again.has(source.index) || !isWhole(source, run.spec.modules[template]!)) continue;
+    if (again.has(source.index) || !isWhole(state, source, run.spec.modules[template]!)) continue;
     take(state, run, run.modules[expansion.first + item]!, source);
     expansion.open--;
   }

@@ -4,9 +4,9 @@
  */
 import { readCheckpointPlain } from './checkpoints.ts';
 import { countUnmet, isDone } from './conditions.ts';
-import { readLogRef, readOutcomeFiles, readDigests } from './files.ts';
+import { readLogRef } from './files.ts';
 import { appendItems, expansionOf } from './foreach.ts';
-import { joinGroup } from './groups.ts';
+import { joinGroup, sortGroup } from './groups.ts';
 import { SkeinError } from '../../errors.ts';
 import {
   CLAIMS_PER_BATCH_MAX,
@@ -22,9 +22,11 @@ import { PlainReader, damaged, type Plain } from '../lib/plain.ts';
 import { valuesBytes } from './summary.ts';
 import { isHedgeable } from './hedges.ts';
 import { fenceAt, homeOf, publicIdOf, readKin, type Home } from './kin.ts';
-import { LEVEL } from './level.ts';
+import { LEVEL, TABLES_LEVEL } from './level.ts';
 import { FOREACH_ITEMS_MAX, SNAPSHOT_FORMAT, SNAPSHOT_FORMAT_MIN, UNDER_ALL } from './limits.ts';
 import { tailsOf, type Writable } from './mutate.ts';
+import { readMergeFields } from './merge/snapshot.ts';
+import { readBeginning, readMemory, readOutcome } from './outcome-plain.ts';
 import { requestEntry } from './requests.ts';
 import { raiseMemory } from './raised-memory.ts';
 import { newRun } from './run-record.ts';
@@ -48,13 +50,14 @@ import {
   type Ending,
   type Flow,
   type HedgeClaim,
-  type MemoryTaken,
   type ModuleRecord,
   type PastExecution,
   type Pause,
   type RunRecord,
 } from './state.ts';
-import type { Beginning, Capabilities, EarlierExecution, ModulePhase, Outcome } from './types.ts';
+import { readTables } from './tables/snapshot.ts';
+import type { Capabilities, EarlierExecution, ModulePhase } from './types.ts';
+import { readWrites } from './writes.ts';
 import { nextWave, restPhase, type Waves } from './waves.ts';
 
 /**
@@ -194,7 +197,13 @@ function readHeader(
   if (format > SNAPSHOT_FORMAT_MIN) state.level = reader.count();
   if (state.level > LEVEL)
     throw newer(`is of level ${state.level}, and this version understands up to ${LEVEL}`);
-  if (reader.remaining > 0) readKin(state, reader.list());
+  const kin = reader.remaining > 0 ? reader.listOrNull() : null;
+  if (kin !== null) readKin(state, kin);
+  if (reader.remaining > 0) {
+    state.sharedRevision = reader.count();
+    Object.assign(state.tables, readTables(reader.list()));
+    for (const [write, reply] of readWrites(reader.list())) state.writes.set(write, reply);
+  }
   reader.end();
   readRequests(state, requests);
   return runs;
@@ -321,8 +330,13 @@ const INDEX_MAX = 2 ** 41 - 1;
  * A run as another cell keeps it. Nobody has a claim of it.
  * @throws SkeinError LOG_DAMAGED
  */
-export function readForeignRun(hooks: CellHooks, plain: readonly Plain[], place: Place): RunRecord {
+export function readForeignRun(
+  { hooks, level }: CellState,
+  plain: readonly Plain[],
+  place: Place,
+): RunRecord {
   const abroad = createCell(hooks);
+  abroad.level = level;
   abroad.cellId = place.home.cell;
   abroad.appliedIndex = INDEX_MAX;
   const run = readRun(abroad, new PlainReader(plain, 'run'), place);
@@ -398,6 +412,7 @@ function readRun(state: CellState, reader: PlainReader, place?: Place): RunRecor
   if (isRunFinal(phase)) run.flow = null;
   if (run.flow !== null) run.flow = readFlow(run, new PlainReader(reader.list(), 'flow'));
   if (reader.remaining > 0) run.shared = reader.flag();
+  if (reader.remaining > 0 && state.level >= TABLES_LEVEL) readMergeFields(run, reader.list());
   reader.end();
   return run;
 }
@@ -532,19 +547,6 @@ function readPast(reader: PlainReader): PastExecution {
   return execution;
 }
 
-function readMemory(reader: PlainReader): MemoryTaken {
-  return reader.remaining === 0 ? {} : { memoryUsed: reader.count(), memoryAsked: reader.count() };
-}
-
-function readBeginning(reader: PlainReader): Beginning | undefined {
-  const plain = reader.listOrNull();
-  if (plain === null) return undefined;
-  const times = new PlainReader(plain, 'beginning of an execution');
-  const beginning = { filesMs: times.number(), beganMs: times.number() };
-  times.end();
-  return beginning;
-}
-
 function readExecution(reader: PlainReader): EarlierExecution {
   const execution = {
     fence: reader.count(),
@@ -576,61 +578,6 @@ function setPhase(module: ModuleRecord, phase: ModulePhase): void {
   (module as Writable<ModuleRecord>).phase = phase;
 }
 
-function readOutcome(reader: PlainReader): Outcome {
-  const ok = reader.flag();
-  const values = readValues(reader.text());
-  const error = reader.listOrNull();
-  const exitCode = reader.numberOrNull();
-  const tail = reader.text();
-  const startedAt = reader.number();
-  const durationMs = reader.number();
-  const files = readOutcomeFiles(reader.listOrNull());
-  const valuesCut = reader.flag();
-  const log = readLogRef(reader.listOrNull());
-  const digests = readDigests(reader.listOrNull());
-  const beginning = reader.remaining === 0 ? undefined : readBeginning(reader);
-  const names = reader.remaining === 0 ? null : reader.listOrNull();
-  const memory = readMemory(reader);
-  reader.end();
-  return {
-    ok,
-    values,
-    error: error === null ? null : readError(new PlainReader(error, 'error')),
-    exitCode,
-    tail,
-    startedAt,
-    durationMs,
-    ...(files === undefined ? {} : { files }),
-    ...(valuesCut ? { valuesCut } : {}),
-    ...(log === null ? {} : { log }),
-    ...(digests === undefined ? {} : { digests }),
-    ...(names === null ? {} : { names: readNames(names) }),
-    ...(beginning === undefined ? {} : { beginning }),
-    ...memory,
-  };
-}
-
-function readNames(plain: readonly Plain[]): Record<string, string> {
-  const reader = new PlainReader(plain, 'names of files');
-  const names: [string, string][] = [];
-  while (reader.remaining > 0) names.push([reader.text(), reader.text()]);
-  return Object.fromEntries(names);
-}
-
-function readValues(text: string): Outcome['values'] {
-  if (text === '') return {};
-  const values = new PlainReader([text], 'values').json();
-  if (typeof values !== 'object' || values === null || Array.isArray(values))
-    throw damaged('values are no record');
-  return values as Outcome['values'];
-}
-
-function readError(reader: PlainReader): { code: string; message: string } {
-  const error = { code: reader.text(), message: reader.text() };
-  reader.end();
-  return error;
-}
-
 /** Everything that follows from the rest, checked against it where the two could disagree. */
 function derive(state: CellState): void {
   let awaitingCopies = 0;
@@ -639,6 +586,7 @@ function derive(state: CellState): void {
     deriveRun(state, run);
     awaitingCopies += run.awaitingCopies;
   }
+  for (const group of state.groups.values()) sortGroup(group);
   if (awaitingCopies !== state.awaitingCopies.size)
     throw damaged('a claim that waits for copies and is none');
   const finished = [...state.runs.values()].filter((run) => isRunFinal(run.phase));

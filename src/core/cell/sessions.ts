@@ -7,7 +7,6 @@ import { mayTake } from './carried-claims.ts';
 import { moduleEvent } from './finish.ts';
 import { endOneOfTwo, isOneOfTwo, moveHedge } from './hedges.ts';
 import {
-  DRAINED_NODES_MAX,
   ENV_VALUE_LENGTH_MAX,
   ITEMS_PER_ENTRY_MAX,
   NAME_LENGTH_MAX,
@@ -15,6 +14,7 @@ import {
   SESSIONS_MAX,
 } from './limits.ts';
 import { dropClaim, editModule, keepPast, moveClaim, setClaim, setPhase } from './mutate.ts';
+import { undrainDeparted } from './pause.ts';
 import { lowerAllMemory } from './raised-memory.ts';
 import { fitOf } from './record-check.ts';
 import { ok, refuse, type Applied } from './reply.ts';
@@ -206,23 +206,6 @@ export function sessionExpire(state: CellState, { session: id, reason }: Session
   const events: CellEvent[] = [];
   closeSession(state, session, reason, reason === 'left' ? 'returned' : 'lost', events);
   // Leaving drains first; who comes back comes to work.
-  if (reason === 'left' && state.drained.delete(session.nodeId))
-    events.push({ type: 'nodeDrain', node: session.nodeId, on: false });
+  if (reason === 'left') events.push(...undrainDeparted(state, session.nodeId));
   return { reply: ok, events };
-}
-
-/** A draining node keeps its claims and gets no new ones. It may have no session yet: the mark waits for it. */
-export function nodeDrain(state: CellState, node: NodeId, on: boolean): Applied {
-  if (node === '' || !textFits(node, NAME_LENGTH_MAX))
-    return { reply: refuse('NODE_NOT_FOUND', 'not a node id'), events: [] };
-  if (state.drained.has(node) === on) return { reply: ok, events: [] };
-  if (on && state.drained.size >= DRAINED_NODES_MAX)
-    return {
-      reply: refuse('LIMIT_EXCEEDED', `${DRAINED_NODES_MAX} nodes are draining`),
-      events: [],
-    };
-  if (on) state.drained.add(node);
-  else state.drained.delete(node);
-  lowerAllMemory(state);
-  return { reply: ok, events: [{ type: 'nodeDrain', node, on }] };
 }

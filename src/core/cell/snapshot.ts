@@ -9,9 +9,11 @@ import { jsonText } from '../lib/json-text.ts';
 import { hashPlain, type Plain } from '../lib/plain.ts';
 import { drained, type Slice } from '../lib/slice.ts';
 import { checkpointPlain } from './checkpoints.ts';
-import { logPlain, outcomeFilesPlain, digestsPlain } from './files.ts';
+import { logPlain } from './files.ts';
 import { kinPlain } from './kin.ts';
 import { SNAPSHOT_FORMAT, SNAPSHOT_FORMAT_MIN } from './limits.ts';
+import { mergeFieldsPlain } from './merge/snapshot.ts';
+import { beginningPlain, memoryPlain, outcomePlain } from './outcome-plain.ts';
 import { specPlain } from './spec-plain.ts';
 import {
   executionEnds,
@@ -19,13 +21,13 @@ import {
   runPhases,
   type CellState,
   type Flow,
-  type MemoryTaken,
   type ModuleRecord,
   type PastExecution,
   type Pause,
   type RunRecord,
 } from './state.ts';
-import type { Beginning, Outcome } from './types.ts';
+import { tablesPlain } from './tables/snapshot.ts';
+import { writesPlain } from './writes.ts';
 
 export { fromPieces, fromSections } from './restore.ts';
 
@@ -102,7 +104,19 @@ function headerPlain(state: CellState): Plain {
     ]),
     state.runs.size,
     ...(state.level === 0 ? [] : [state.level]),
-    ...kinPlain(state),
+    ...optionalPlain(state),
+  ];
+}
+
+/** Fields that later levels appended. A cell that uses none of them is encoded as older versions do. */
+function optionalPlain(state: CellState): Plain[] {
+  const kin = kinPlain(state);
+  if (state.sharedRevision === 0 && state.writes.size === 0) return kin;
+  return [
+    kin[0] ?? null,
+    state.sharedRevision,
+    tablesPlain(state.tables),
+    writesPlain(state.writes),
   ];
 }
 
@@ -127,6 +141,7 @@ function* runPlain(run: RunRecord, slice: Slice): Generator<undefined, Plain> {
     modules.push(modulePlain(module, numberOf));
     if (slice.spent(MODULE_STEPS)) yield undefined;
   }
+  const mergeFields = mergeFieldsPlain(run);
   return [
     run.number,
     run.revision,
@@ -146,7 +161,7 @@ function* runPlain(run: RunRecord, slice: Slice): Generator<undefined, Plain> {
     run.rerunOf,
     [...run.unconfirmed],
     ...(run.flow === null ? [] : [flowPlain(run.flow)]),
-    ...(run.shared ? [true] : []),
+    ...(mergeFields === undefined ? (run.shared ? [true] : []) : [run.shared, mergeFields]),
   ];
 }
 
@@ -169,7 +184,8 @@ function modulePlain(module: ModuleRecord, numberOf: (node: NodeId) => number): 
     module.startedAt === 0 &&
     module.finishedAt === 0 &&
     module.readyAt === 0 &&
-    module.checkpoint === null
+    module.checkpoint === null &&
+    module.past.length === 0
   )
     return phase;
   return [
@@ -233,67 +249,6 @@ function pastPlain(execution: PastExecution): Plain {
     beginningPlain(beginning),
     ...memoryPlain(execution),
   ];
-}
-
-function memoryPlain({ memoryUsed, memoryAsked = 0 }: MemoryTaken): Plain[] {
-  return memoryUsed === undefined ? [] : [memoryUsed, memoryAsked];
-}
-
-function beginningPlain(beginning: Beginning | undefined): Plain {
-  return beginning === undefined ? null : [beginning.filesMs, beginning.beganMs];
-}
-
-/** Most modules have no values. */
-function valuesText(values: Outcome['values']): string {
-  for (const _name in values) return jsonText(values);
-  return '';
-}
-
-function outcomePlain(outcome: Outcome): Plain {
-  const {
-    ok,
-    values,
-    error,
-    exitCode,
-    tail,
-    startedAt,
-    durationMs,
-    files,
-    valuesCut,
-    log,
-    digests,
-  } = outcome;
-  return [
-    ok,
-    valuesText(values),
-    error === null ? null : [error.code, error.message],
-    exitCode,
-    tail,
-    startedAt,
-    durationMs,
-    outcomeFilesPlain(files),
-    valuesCut === true,
-    logPlain(log),
-    digestsPlain(digests),
-    ...lastPlain(outcome),
-  ];
-}
-
-/** Up to the last that there is. */
-function lastPlain(outcome: Outcome): Plain[] {
-  const { beginning, names, memoryUsed } = outcome;
-  const isNamed = names !== undefined || memoryUsed !== undefined;
-  return [
-    ...(beginning !== undefined || isNamed ? [beginningPlain(beginning)] : []),
-    ...(isNamed ? [names === undefined ? null : sortedPairs(names)] : []),
-    ...memoryPlain(outcome),
-  ];
-}
-
-function sortedPairs(texts: Readonly<Record<string, string>>): Plain {
-  return Object.keys(texts)
-    .sort()
-    .flatMap((name) => [name, texts[name]!]);
 }
 
 /**

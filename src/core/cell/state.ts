@@ -22,6 +22,7 @@ import { NOW_MAX_MS } from './limits.ts';
 import type { Requirement } from './matching.ts';
 import { noKin, type Home, type Kin } from './kin.ts';
 import type { CellMutant } from './mutants.ts';
+import { emptyTables, type Tables } from './tables/snapshot.ts';
 import type {
   Beginning,
   Capabilities,
@@ -34,6 +35,8 @@ import type {
   RunSpec,
   Limit,
 } from './types.ts';
+import type { Table } from './tables/table.ts';
+import type { Writes } from './writes.ts';
 import type { Waves } from './waves.ts';
 
 /** What the reducer needs from the layer of codecs: pure functions, the same on every node. */
@@ -243,6 +246,19 @@ export interface Flow {
   ending: Ending | null;
 }
 
+/** The result of a module that succeeded in another cell (`merge/results.ts`). */
+export interface ForeignResult extends Pick<
+  ModuleRecord,
+  'template' | 'item' | 'holders' | 'nodeId' | 'attempt' | 'startedAt' | 'finishedAt'
+> {
+  /** The length of the module's `foreach` list in that cell, or -1 if it had no items. */
+  readonly items: number;
+  readonly outcome: Outcome;
+  readonly fence: Fence;
+  /** Whether its dependencies had the same results as they have here. */
+  readonly sameInputs: boolean;
+}
+
 /** What the cell knows of one run, live or finished. */
 export interface RunRecord {
   readonly number: RunNumber;
@@ -281,6 +297,14 @@ export interface RunRecord {
   readonly reason: string;
   /** Set in the phase `paused`, and only then. */
   readonly paused: Pause | null;
+  /** The pauses and resumes of a live run as a replicated table, which `paused` mirrors. Null until the first pause. */
+  readonly pauses: Table | null;
+  /** The id in the idempotency keys of a live run that an older version could execute; otherwise '' (`idempotency.ts`). */
+  readonly legacyKeyPrefix: RunId | '';
+  /** The runs of a group take their turns by this number and then by their own. Only a merge makes it differ from 0. */
+  readonly turn: number;
+  /** Results from other cells that are recorded when the run ends, unless their modules succeed here. */
+  readonly deferred: Map<string, ForeignResult> | null;
   /** The modules of the specification, then the items of each expansion. */
   readonly modules: readonly ModuleRecord[];
   /** The lists of items, by position of the module with `foreach`, in the order in which they became known. */
@@ -382,7 +406,7 @@ export interface CellState {
   now: number;
   /** The `LEVEL` up to which the log may use commands and fields: every member understands it. Only rises. */
   level: number;
-  /** Whether any run was ever accepted. A cell without runs may give way to another one. */
+  /** Whether a run or a table row was ever accepted. Only a cell that has neither is wiped when it meets another. */
   established: boolean;
   /** The cell that this one gave way to, '' for none. */
   closedFor: CellId | '';
@@ -392,9 +416,15 @@ export interface CellState {
   readonly sessions: Map<SessionId, SessionRecord>;
   /** Derived: the open session of each node. */
   readonly sessionOfNode: Map<NodeId, SessionId>;
-  /** Nodes that get no new work, since somebody drained them. */
+  /** The replicated tables. They are empty below `TABLES_LEVEL`. */
+  readonly tables: Tables;
+  /** The replies to the latest commands that had a write id. */
+  readonly writes: Writes;
+  /** The log index at which a client last changed `tables` or `writes`. A merge has to send that state. */
+  sharedRevision: LogIndex;
+  /** Nodes that get no new work. It mirrors the table `drains`. */
   readonly drained: Set<NodeId>;
-  /** Set while nothing new is claimed in the whole cell. */
+  /** Set while nothing new is claimed in the whole cell. It mirrors the table `pauses`. */
   queuePaused: Pause | null;
   /** Claims that hold limits and were told to stop, until it is known that they have, by fence. */
   readonly ending: Map<Fence, EndingClaim>;
@@ -539,6 +569,9 @@ export function createCell(hooks: CellHooks): CellState {
     kin: noKin(),
     sessions: new Map(),
     sessionOfNode: new Map(),
+    tables: emptyTables(),
+    writes: new Map(),
+    sharedRevision: 0,
     drained: new Set(),
     queuePaused: null,
     ending: new Map(),

@@ -6,9 +6,11 @@ import { assert } from '../lib/assert.ts';
 import { runOfEntry, type LogIndex } from '../lib/ids.ts';
 import type { Slice } from '../lib/slice.ts';
 import { cancelRun, expandFirst, moduleEvent } from './finish.ts';
-import { joinGroup, waitingIn, waitsForTurn } from './groups.ts';
+import { joinGroup, lastTurn, waitingIn, waitsForTurn } from './groups.ts';
 import { touchPipeline } from './learned.ts';
+import { TABLES_LEVEL } from './level.ts';
 import { GROUP_WAITING_MAX, LIVE_MODULES_MAX, LIVE_RUNS_MAX } from './limits.ts';
+import { editRun } from './mutate.ts';
 import { refuse, type Applied } from './reply.ts';
 import { addPart, answerForKey, dropUnfinished, lastPartOf, rememberKey } from './requests.ts';
 import { prepareRerun } from './rerun.ts';
@@ -105,7 +107,7 @@ function* joined(parts: readonly Uint8Array[], slice: Slice): Generator<undefine
 /** The run number is the index of this entry. A refused key may be used again. */
 export function submit(
   state: CellState,
-  { requestKey }: Submit | SubmitPart | Rerun,
+  { requestKey, legacyKeys }: Submit | SubmitPart | Rerun,
   prepared: PreparedRun | undefined,
 ): Applied {
   const stored = answerForKey(state, requestKey);
@@ -130,6 +132,9 @@ export function submit(
       refuse('LIMIT_EXCEEDED', `${GROUP_WAITING_MAX} runs of group ${concurrency.group} wait`),
     );
   state.runs.set(run.number, run);
+  const writable = editRun(state, run);
+  writable.turn = lastTurn(state, run);
+  if (legacyKeys === true && state.level >= TABLES_LEVEL) writable.legacyKeyPrefix = run.runId;
   state.liveModules += run.modules.length;
   state.established = true;
   rememberKey(state, requestKey, run.number);

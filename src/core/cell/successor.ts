@@ -8,6 +8,7 @@ import { mutant } from '../lib/mutants.ts';
 import { skip } from './cell.ts';
 import { leapFences } from './fences.ts';
 import { forgetNames, passEvents, renameUncertain } from './kin.ts';
+import { raiseLevel } from './migration.ts';
 import type { Writable } from './mutate.ts';
 import { addAbsent } from './rivals.ts';
 import { isRunFinal, type CellState, type RunRecord } from './state.ts';
@@ -37,7 +38,7 @@ export function succeed(state: CellState, succession: Succession): void {
   skip(state, state.appliedIndex + 1);
   state.cellId = succession.cellId;
   state.closedFor = '';
-  state.level = Math.max(state.level, succession.level);
+  raiseLevel(state, succession.level);
   kin.movingTo = '';
   leapFences(state);
   passEvents(state, 0);

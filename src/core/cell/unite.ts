@@ -5,39 +5,19 @@
 import { jsonText } from '../lib/json-text.ts';
 import type { NodeId } from '../lib/ids.ts';
 import { mutant } from '../lib/mutants.ts';
-import { cancelledFor, liveFences, specOf } from './accessors.ts';
+import { liveFences, specOf } from './accessors.ts';
 import { giveKey } from './cache.ts';
 import { awaitCarrier, isUnderWay } from './carried-claims.ts';
 import { keepHolders } from './copies.ts';
-import { cancelRun, endModule, expandAs, failList, maybeEndRun, moduleEvent } from './finish.ts';
+import { endModule, expandAs, failList, moduleEvent } from './finish.ts';
 import { valuesBytes } from './summary.ts';
 import { itemsOf, producersOf } from './foreach.ts';
 import { dropClaim, editModule, keepPast, setOutcome } from './mutate.ts';
 import { topologicalOrder } from './needs.ts';
 import { isFinal, isRunFinal, type CellState, type ModuleRecord, type RunRecord } from './state.ts';
-import { hasGivenWay, isPreferred } from './twins.ts';
 import type { CellEvent } from './types.ts';
 
-/** @param other the same run as another cell has it; nothing refers to it. */
-export function unite(
-  state: CellState,
-  own: RunRecord,
-  other: RunRecord,
-  events: CellEvent[],
-): void {
-  if (isRunFinal(own.phase)) return sayTwice(state, own, other);
-  takeResults(state, own, other, events);
-  const reason =
-    hasGivenWay(state, other) && isPreferred(state, own) ? undefined : cancelledFor(other);
-  // Somebody said so, and nobody has taken it back. A second cancel would end what cleans up.
-  if (reason !== undefined && !isRunFinal(own.phase) && cancelledFor(own) === undefined) {
-    cancelRun(state, own, reason, events);
-    takeResults(state, own, other, events);
-  }
-  maybeEndRun(state, own, events);
-}
-
-function takeResults(
+export function takeResults(
   state: CellState,
   own: RunRecord,
   other: RunRecord,
@@ -117,7 +97,7 @@ function hasEnded({ phase }: ModuleRecord): boolean {
 }
 
 /** A module on both sides, or the items of one. */
-function* pairs(
+export function* pairs(
   own: RunRecord,
   other: RunRecord,
   template: number,
@@ -136,7 +116,7 @@ function* pairs(
     yield [own.modules[ours.first + item]!, other.modules[theirs.first + item]!];
 }
 
-function sameResults(own: RunRecord, other: RunRecord, template: number): boolean {
+export function sameResults(own: RunRecord, other: RunRecord, template: number): boolean {
   const ours = own.modules[template]!;
   const theirs = other.modules[template]!;
   if (!isFinal(ours.phase) || ours.phase !== theirs.phase) return false;
@@ -203,13 +183,8 @@ function takeClaim(
 
 const elsewhere = 'executed while the cluster was in two parts';
 
-function sayTwice(state: CellState, own: RunRecord, other: RunRecord): void {
-  for (let template = 0; template < own.spec.modules.length; template++)
-    for (const [module, theirs] of pairs(own, other, template)) sayOneTwice(state, module, theirs);
-}
-
 /** Both did the work: the first result that was recorded here counts. */
-function sayOneTwice(state: CellState, module: ModuleRecord, theirs: ModuleRecord): void {
+export function sayOneTwice(state: CellState, module: ModuleRecord, theirs: ModuleRecord): void {
   if (module.phase !== 'succeeded' || theirs.phase !== 'succeeded') return;
   if (theirs.nodeId === module.nodeId && theirs.acceptedFence === module.acceptedFence) return;
   if (theirs.reusedFrom !== 0 || module.reusedFrom !== 0) return;

@@ -413,11 +413,13 @@ function withAdopted(
   events: readonly (CellEvent | MemberEvent)[],
   { runs }: CellState,
 ): readonly (CellEvent | MemberEvent)[] {
-  const last = events.at(-1);
-  const run = last?.type === 'runAdopted' ? runs.get(last.run) : undefined;
-  if (run === undefined) return events;
-  const others = events.filter((event) => !('run' in event) || event.run !== run.number);
-  return [...others, ...eventsOf(run)];
+  if (events.every(({ type }) => type !== 'runAdopted')) return events;
+  const numbers = new Set(
+    events.flatMap((event) => (event.type === 'runAdopted' ? event.run : [])),
+  );
+  const adopted = [...numbers].flatMap((number) => runs.get(number) ?? []);
+  const others = events.filter((event) => !('run' in event) || !numbers.has(event.run));
+  return [...others, ...adopted.flatMap((run) => [...eventsOf(run)])];
 }
 
 function isOf(run: RunNumber, event: Kept['event']): boolean {

@@ -1,14 +1,19 @@
 /**
- * Clients' requests from any node to whoever leads. A write is retried with the same request key until it is answered or
+ * Clients' requests from any node to whoever leads. A write is retried with the same request key or write id until it is answered or
  * its time is up; then its outcome is unknown and the error says so.
  */
 import { LEVEL } from '../../core/cell/level.ts';
-import type { CellId, NodeId, RunNumber } from '../../core/lib/ids.ts';
+import type { CellId, NodeId } from '../../core/lib/ids.ts';
 import type { Json, Reply, RunSpec } from '../../core/cell/types.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import { SkeinError, type ErrorCode } from '../../errors.ts';
 import { RUN_BYTES_MAX } from '../../protocol/limits.ts';
-import type { ClientRequest, LeaderHint, WorkMessage } from '../../protocol/messages.ts';
+import type {
+  ClientRequest,
+  LeaderHint,
+  WorkMessage,
+  WriteRequest,
+} from '../../protocol/messages.ts';
 import { encodeSpecInSlices, type EncodedSpec } from '../../protocol/spec-codec.ts';
 import type { NodeContext } from '../context.ts';
 import type { Routine } from '../routine.ts';
@@ -110,16 +115,6 @@ export class Gateway {
     return ++this.#id;
   }
 
-  /** Somebody has seen that this node is off. */
-  vouch(node: NodeId, by: string, timeoutMs: number, done: GatewayDone<void>): void {
-    this.#write({ type: 'vouch', node, by }, new Uint8Array(0), timeoutMs, (error) => done(error));
-  }
-
-  /** Goes on with runs that were left to the other part of the cluster. */
-  insist(timeoutMs: number, done: GatewayDone<void>): void {
-    this.#write({ type: 'insist' }, new Uint8Array(0), timeoutMs, (error) => done(error));
-  }
-
   /** A finished run once more, as a new one. */
   rerun(
     request: Omit<Extract<ClientRequest, { type: 'rerun' }>, 'type'>,
@@ -129,37 +124,10 @@ export class Gateway {
     this.#write({ type: 'rerun', ...request }, new Uint8Array(0), timeoutMs, runOf(done));
   }
 
-  /** A finished run is forgotten. */
-  remove(run: RunNumber, timeoutMs: number, done: GatewayDone<void>): void {
-    this.#write({ type: 'removeRun', run }, new Uint8Array(0), timeoutMs, (error) => done(error));
-  }
-
-  cancel(run: RunNumber, reason: string, timeoutMs: number, done: GatewayDone<void>): void {
-    this.#write({ type: 'cancel', run, reason }, new Uint8Array(0), timeoutMs, (error) =>
-      done(error),
-    );
-  }
-
-  drain(node: NodeId, on: boolean, timeoutMs: number, done: GatewayDone<void>): void {
-    this.#write({ type: 'drain', node, on }, new Uint8Array(0), timeoutMs, (error) => done(error));
-  }
-
-  pauseRun(
-    run: RunNumber,
-    on: boolean,
-    reason: string,
-    timeoutMs: number,
-    done: GatewayDone<void>,
-  ): void {
-    this.#write({ type: 'pauseRun', run, on, reason }, new Uint8Array(0), timeoutMs, (error) =>
-      done(error),
-    );
-  }
-
-  pauseQueue(on: boolean, reason: string, timeoutMs: number, done: GatewayDone<void>): void {
-    this.#write({ type: 'pauseQueue', on, reason }, new Uint8Array(0), timeoutMs, (error) =>
-      done(error),
-    );
+  /** Gives the request a write id unless it has one, so that it is applied once however often it is resent. */
+  write(request: WriteRequest, timeoutMs: number, done: GatewayDone<void>): void {
+    const write = request.write ?? this.#context.newWriteId();
+    this.#write({ ...request, write }, new Uint8Array(0), timeoutMs, (error) => done(error));
   }
 
   #write(

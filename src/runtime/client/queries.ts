@@ -28,6 +28,7 @@ import { runProgress } from '../progress/view.ts';
 import { moduleLogs } from '../logs/view.ts';
 import { listOfRuns } from './run-list.ts';
 import { runTable } from './run-table.ts';
+import { listRows } from './tables.ts';
 import { listRuns, moduleView, nodeWork, runSummary, runViewInSlices } from './views.ts';
 
 export const RUNS_LISTED_MAX = 10_000;
@@ -164,6 +165,10 @@ function answerAtOnce(
       return typeof argument === 'string'
         ? plain(nodeWork(state, argument))
         : new SkeinError('REQUEST_INVALID', 'the work of a node is asked for with its id');
+    case 'rows': {
+      const rows = listRows(state, argument);
+      return rows instanceof SkeinError ? rows : plain(rows);
+    }
     case 'queue':
       return plain(queueView(state, context().now ?? 0));
     case 'blobNeeds': {

@@ -1,18 +1,18 @@
 /** Takes the requests of clients that other nodes send to this one: the leader records writes, every member answers reads. */
 import type { LogIndex, NodeId } from '../../core/lib/ids.ts';
+import { TABLES_LEVEL } from '../../core/cell/level.ts';
 import type { Command, Json, Reply } from '../../core/cell/types.ts';
 import { jsonPieces } from '../../core/lib/json-pieces.ts';
 import type { Slice } from '../../core/lib/slice.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
-import { SUBMIT_PART_BYTES, SUBMIT_WHOLE_BYTES_MAX } from '../../protocol/limits.ts';
 import type { ClientRequest, LeaderHint, WorkMessage } from '../../protocol/messages.ts';
-import { decodeSpec } from '../../protocol/spec-codec.ts';
 import type { NodeContext } from '../context.ts';
 import type { Leader } from '../leader/leader.ts';
 import { SLICE_BYTES } from '../paced-sender.ts';
 import { inTurns } from '../turns.ts';
 import { asksFor, keyUsed, replyAt } from './key-used.ts';
 import { PartQueue } from './part-queue.ts';
+import { commandsOf } from './request-commands.ts';
 import { RequestIntake } from './request-intake.ts';
 import { specBytesAt } from './spec-bytes.ts';
 
@@ -66,7 +66,8 @@ export class RequestDesk {
         hint: this.#hooks.hint(),
       });
     };
-    if (taken instanceof Uint8Array) this.perform(message.request, taken, isNewer, answer);
+    const request = withWriteId(message.request, `${from.slice(-16)} ${message.id}`);
+    if (taken instanceof Uint8Array) this.perform(request, taken, isNewer, answer);
     else answer(taken);
   }
 
@@ -111,7 +112,7 @@ export class RequestDesk {
     }
     let commands: Command[];
     try {
-      commands = commandsOf(request, bytes, { now: leader.stamp(), level: leader.level });
+      commands = commandsOf(request, bytes, leader);
     } catch (error) {
       if (!isSkeinError(error)) throw error;
       done(unreadable(error));
@@ -192,6 +193,7 @@ function* jsonInSlices(value: Json, slice: Slice): Generator<undefined, Uint8Arr
 
 /** Level of the oldest versions that know this request. */
 export function levelOf(request: ClientRequest): number {
+  if (request.type === 'put' || request.type === 'delete') return TABLES_LEVEL;
   if (isOfCells(request)) return 3;
   return request.type === 'removeRun' || (request.type === 'rerun' && request.modules.length > 0)
     ? 1
@@ -205,70 +207,12 @@ export const tooOld: Reply = {
     'not all nodes of the cluster are known to understand this: that is settled some seconds after its start, or when the last one is updated',
 };
 
-/** A large Submit becomes parts; the last one makes it take effect. */
-function commandsOf(
-  request: ClientRequest,
-  bytes: Uint8Array,
-  { now, level }: { readonly now: number; readonly level: number },
-): Command[] {
-  switch (request.type) {
-    case 'cancel':
-      return [{ type: 'cancel', now, run: request.run, reason: request.reason }];
-    case 'drain':
-      return [{ type: 'nodeDrain', now, node: request.node, on: request.on }];
-    case 'pauseRun':
-      return [{ type: 'runPause', now, run: request.run, on: request.on, reason: request.reason }];
-    case 'pauseQueue':
-      return [{ type: 'queuePause', now, on: request.on, reason: request.reason }];
-    case 'rerun':
-      return [
-        {
-          type: 'rerun',
-          now,
-          requestKey: request.requestKey,
-          run: request.run,
-          failedOnly: request.failedOnly,
-          modules: request.modules,
-        },
-      ];
-    case 'removeRun':
-      return [
-        level >= 1
-          ? { type: 'remove', now, run: request.run }
-          : { type: 'retire', now, runs: [request.run] },
-      ];
-    case 'submit': {
-      const { requestKey } = request;
-      if (bytes.length <= SUBMIT_WHOLE_BYTES_MAX)
-        return [{ type: 'submit', now, requestKey, spec: decodeSpec(bytes) }];
-      return partsOf(bytes).map((part) => ({ type: 'submitPart', now, requestKey, ...part }));
-    }
-    case 'adopt':
-      return partsOf(bytes).map((part) => ({
-        type: 'adopt',
-        now,
-        cell: request.cell,
-        key: request.key,
-        ...part,
-      }));
-    case 'closed':
-      return [{ type: 'rival', now, cell: request.cell, to: 'over' }];
-    case 'vouch':
-      return [{ type: 'vouch', now, node: request.node, by: request.by }];
-    case 'insist':
-      return [{ type: 'insist', now }];
-  }
-}
-
-function partsOf(
-  bytes: Uint8Array,
-): Array<{ readonly part: number; readonly parts: number; readonly bytes: Uint8Array }> {
-  const parts = Math.max(1, Math.ceil(bytes.length / SUBMIT_PART_BYTES));
-  return Array.from({ length: parts }, (_, part) => ({
-    part,
-    parts,
-    bytes: bytes.subarray(part * SUBMIT_PART_BYTES, (part + 1) * SUBMIT_PART_BYTES),
-  }));
+/** An older node sends no write id, but it resends a request under the same message id. */
+function withWriteId(request: ClientRequest, write: string): ClientRequest {
+  const { type } = request;
+  return type === 'submit' || type === 'rerun' || type === 'adopt'
+    ? request
+    : { write, ...request };
 }
 
 /** About other cells, and what they may execute. */

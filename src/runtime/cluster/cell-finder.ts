@@ -4,6 +4,7 @@
  */
 import type { CellId, NodeId } from '../../core/lib/ids.ts';
 import { nodeOfMember } from '../../core/lib/ids.ts';
+import { TABLES_LEVEL } from '../../core/cell/level.ts';
 import { isSenior } from '../../core/cells/rank.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import { FORMER_TOLD_MAX } from '../../protocol/limits.ts';
@@ -134,7 +135,7 @@ export class CellFinder {
         ...(known?.former === undefined ? {} : { former: known.former }),
       };
     }
-    const { createdAt, established, closedFor, kin } = replica.state;
+    const { createdAt, established, closedFor, kin, level } = replica.state;
     // A cell that has given way takes nobody any more, so it invites nobody.
     const { node, addresses } =
       host.hearsLeader() && closedFor === ''
@@ -149,6 +150,7 @@ export class CellFinder {
       leaderAddresses: addresses,
       ...(kin.generation === 0 ? {} : { generation: kin.generation }),
       ...(kin.former.length === 0 ? {} : { former: kin.former.slice(-FORMER_TOLD_MAX) }),
+      ...(level < TABLES_LEVEL ? {} : { level }),
     };
   }
 

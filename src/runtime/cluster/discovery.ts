@@ -123,7 +123,7 @@ export class Discovery {
   #said(): string {
     const { cell, stopping, troubles } = this.#hooks.self();
     const known = troubles.map(({ node, code }) => `${node} ${code}`).join(' ');
-    return `${cell?.id} ${cell?.leader} ${cell?.term} ${cell?.established} ${stopping} ${known}`;
+    return `${cell?.id} ${cell?.leader} ${cell?.term} ${cell?.established} ${cell?.level} ${stopping} ${known}`;
   }
 
   greet(peer: NodeId): void {

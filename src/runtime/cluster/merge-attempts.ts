@@ -57,6 +57,16 @@ export class MergeAttempts {
     );
   }
 
+  /** The merge target could import this cell, but would lose a part of its state. */
+  targetIsOlder(): void {
+    const merge = this.#merge;
+    if (merge.report().forMs < AGAIN_MS) return;
+    merge.blocked(
+      'upgrade-needed',
+      'the merge target still uses the log format of an older version of Skein; the merge starts a few seconds after its last node is upgraded',
+    );
+  }
+
   /** Called regularly during an attempt. @param bytesLeft what remains to be sent of the chunks in transit. */
   watch(bytesLeft: number): void {
     const merge = this.#merge;

@@ -9,10 +9,12 @@ import {
   householdPlain,
   runParcel,
   senderOf,
+  tablesParcel,
   type Household,
   type Sender,
 } from '../../core/cell/adopt.ts';
 import { homeOf, homesOf } from '../../core/cell/kin.ts';
+import { TABLES_LEVEL } from '../../core/cell/level.ts';
 import { isExclusive } from '../../core/cell/policy.ts';
 import { sectionOf } from '../../core/cell/snapshot.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../core/cell/state.ts';
@@ -36,6 +38,9 @@ export const MOVING_LEVEL = 3;
 /** Runs that are on their way at once, and bytes of them: one run may have more. */
 const UNDER_WAY_MAX = 16;
 const UNDER_WAY_BYTES = 2 ** 20;
+
+/** Stands for the replicated tables among the numbers of the runs that were sent. No run has this number. */
+const TABLES = 0;
 
 export interface MoverHooks {
   leader(): Leader | undefined;
@@ -78,6 +83,11 @@ export class Mover {
     if (level === undefined) return this.#attempts.unconnected();
     if (Math.min(state.level, level) < MOVING_LEVEL)
       return this.#attempts.tooOld(level < MOVING_LEVEL);
+    // A cell without tables would lose deletions and change the idempotency keys of live runs.
+    if (state.level >= TABLES_LEVEL && (senior.level ?? 0) < TABLES_LEVEL) {
+      if (state.kin.movingTo !== '') this.#takeBack(leader, () => undefined);
+      return this.#attempts.targetIsOlder();
+    }
     this.#leader = leader;
     this.#context.note(
       'info',
@@ -112,7 +122,11 @@ export class Mover {
 
   #takeBack(leader: Leader, done: () => void): void {
     if (mutant(this.#context.init, 'move-not-taken-back')) done();
-    else leader.command([{ type: 'move', now: leader.stamp(), senior: '' }], done);
+    else leader.command([this.#moveCommand(leader, '')], done);
+  }
+
+  #moveCommand(leader: Leader, senior: CellId | ''): Command {
+    return { type: 'move', now: leader.stamp(), senior, write: this.#context.newWriteId() };
   }
 
   /** @returns whether the cell has closed. */
@@ -127,12 +141,15 @@ export class Mover {
       if (!isAgain && revision <= common) sent.set(number, revision);
     const household = encodePlain(householdPlain(sender(replica), householdOf(replica)));
     if (!(yield* this.#send(replica.cell, to, 'cell', household))) return false;
+    if (!(yield* this.#sendTables(replica, to, sent))) return false;
     if (!(yield* this.#sendRuns(replica, to, sent, 'finished'))) return false;
-    yield* this.#command(leader, { type: 'move', now: leader.stamp(), senior: to });
+    yield* this.#command(leader, this.#moveCommand(leader, to));
     for (;;) {
       if (mutant(this.#context.init, 'closed-unsent'))
         for (const { number, revision } of replica.state.runs.values()) sent.set(number, revision);
-      const isSent = yield* this.#sendRuns(replica, to, sent, 'all');
+      const isSent =
+        (yield* this.#sendTables(replica, to, sent)) &&
+        (yield* this.#sendRuns(replica, to, sent, 'all'));
       // Results came meanwhile.
       if (isSent && isBehind(replica.state, sent)) continue;
       const upTo = replica.appliedIndex;
@@ -160,6 +177,18 @@ export class Mover {
       this.#hooks.envoy.ask(to, { type: 'closed', cell: replica.cell }, new Uint8Array(0), done),
     );
     return true;
+  }
+
+  /** Tables go before runs, so that a pause applies to the runs that follow. @returns whether the other cell has them. */
+  *#sendTables(replica: Replica, to: CellId, sent: Map<RunNumber, LogIndex>): Flow<boolean> {
+    const { sharedRevision } = replica.state;
+    if ((sent.get(TABLES) ?? 0) === sharedRevision) return true;
+    const parcel = encodePlain(tablesParcel(sender(replica), replica.state));
+    const isTaken =
+      mutant(this.#context.init, 'tables-not-sent') === true ||
+      (yield* this.#send(replica.cell, to, 'tables', parcel));
+    if (isTaken) sent.set(TABLES, sharedRevision);
+    return isTaken;
   }
 
   /** @returns whether the other cell has all of them. */
@@ -257,7 +286,11 @@ export class Mover {
   }
 }
 
-function isBehind({ runs }: CellState, sent: ReadonlyMap<RunNumber, LogIndex>): boolean {
+function isBehind(
+  { runs, sharedRevision }: CellState,
+  sent: ReadonlyMap<RunNumber, LogIndex>,
+): boolean {
+  if ((sent.get(TABLES) ?? 0) !== sharedRevision) return true;
   for (const { number, revision } of runs.values()) if (sent.get(number) !== revision) return true;
   return false;
 }

@@ -60,7 +60,7 @@ export class Transit {
     if (replica === undefined || !host.holdsRuns || replica.levelInLog < MOVING_LEVEL)
       return undefined;
     if (mutant(this.#context.init, 'previous-log-wiped')) return undefined;
-    return { cell: replica.cell, agreed: replica.raft.commitIndex, target, targetNodes };
+    return { cell: replica.cell, agreed: replica.commitMark.index, target, targetNodes };
   }
 
   /** Handles the leader's list of members. A cell that gives this node no log for long has enough copies without it. */

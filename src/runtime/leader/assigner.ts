@@ -18,6 +18,7 @@ import {
 import { moduleTitle } from '../../core/cell/item-names.ts';
 import { HOLDERS_MAX, NEED_FAILURES_MAX } from '../../core/cell/limits.ts';
 import { mayLackNeeds, needEnd, type NeedEnd } from '../../core/cell/need-ends.ts';
+import { idempotencyKeyOf } from '../../core/cell/idempotency.ts';
 import { inputsHashOf } from '../../core/cell/inputs.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../core/cell/state.ts';
 import type { FilesRef, Outcome, RunSpec } from '../../core/cell/types.ts';
@@ -104,6 +105,7 @@ export class Assigner {
     });
     const lost = lostSources(state, module);
     const inputs = inputsOf(module, lost);
+    const idempotencyKey = idempotencyKeyOf(state, module);
     const item: AssignItem = {
       run: run.number,
       module: module.index,
@@ -123,6 +125,7 @@ export class Assigner {
         ? { needEnds: spec.needs.map((need) => endWithout(run, need, lost)) }
         : {}),
       ...(module.memoryRaised === 0 ? {} : { memory: module.memoryRaised }),
+      ...(idempotencyKey === undefined ? {} : { idempotencyKey }),
     };
     const inputBytes =
       needs.reduce((sum, values) => sum + bytesOf(values), 0) + inputs.flat().length * REF_BYTES;

@@ -179,6 +179,16 @@ export class Leader {
     return this.#state.level;
   }
 
+  /** Whether a node works for the cell that is older than the cell's level, and so keeps no log. */
+  get hasOlderWorker(): boolean {
+    const { self, ports } = this.#context;
+    for (const { nodeId: node } of this.#state.sessions.values()) {
+      const level = ports.transport.isConnected(node) ? ports.transport.levelOf(node) : Infinity;
+      if (node !== self && level < this.level) return true;
+    }
+    return false;
+  }
+
   get #state(): CellState {
     return this.#replica.state;
   }

@@ -46,7 +46,8 @@ export class Rivals {
     const mayLive = now - since < this.#context.timing.sessionTtlMs;
     if (mayLive && !mutant(this.#context.init, 'rival-gone-early')) return;
     this.#silentSince.set(cell, now);
-    this.#replica.propose({ type: 'rival', now: this.#replica.stamp(), cell, to: 'gone' });
+    const write = this.#context.newWriteId();
+    this.#replica.propose({ type: 'rival', now: this.#replica.stamp(), cell, to: 'gone', write });
   }
 
   #fence(nodeId: NodeId, now: number): void {
@@ -67,7 +68,8 @@ export class Rivals {
       );
       if (!isOff) return;
       const by = 'the fence command';
-      this.#replica.propose({ type: 'vouch', now: this.#replica.stamp(), node: nodeId, by });
+      const write = this.#context.newWriteId();
+      this.#replica.propose({ type: 'vouch', now: this.#replica.stamp(), node: nodeId, by, write });
     });
   }
 }

@@ -8,6 +8,7 @@ import { atLevel } from '../../records/level.ts';
 import type { Command } from '../../core/cell/types.ts';
 import { jsonText } from '../../core/lib/json-text.ts';
 import type { LeaderHint, WorkMessage } from '../../protocol/messages.ts';
+import { Hasher } from '../../core/lib/hash.ts';
 import type { NodeContext } from '../context.ts';
 import type { LeaderSessions, SoftSession } from './leader-sessions.ts';
 import type { Replica } from '../member/replica.ts';
@@ -104,6 +105,7 @@ export class SessionOpenings {
       name,
       capabilities: atLevel(nodeCapabilities, replica.state.level)(capabilities),
       running,
+      write: new Hasher().text(from).text(bootId).number(id).hex(),
     };
     replica.propose(command, (result) => {
       if (this.#opening.get(from) === opening) this.#opening.delete(from);

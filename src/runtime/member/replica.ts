@@ -27,13 +27,14 @@ import { ENTRY_DATA_BYTES_MAX } from '../../protocol/limits.ts';
 import { AckGate } from './ack-gate.ts';
 import { Applier } from './applier.ts';
 import type { NodeContext } from '../context.ts';
+import { CommitMark } from './commit-mark.ts';
 import { LogClock } from './log-clock.ts';
 import { RunAges } from './run-ages.ts';
 import { PendingReads, type ReadDone } from './pending-reads.ts';
 import { Proposals, type ProposalDone } from './proposals.ts';
 import { SnapshotImage, restoreImage, type CapturedSnapshot } from './snapshot-image.ts';
 import { SnapshotPace } from './snapshot-pace.ts';
-import { isSubmit } from '../storage/inspect.ts';
+import { establishesCell } from '../storage/inspect.ts';
 import type { LogStore } from '../storage/log-store.ts';
 import type { Recovered } from '../storage/recover.ts';
 
@@ -63,6 +64,7 @@ export class Replica {
   readonly cell: CellId;
   /** How long finished runs have been kept. */
   readonly ages: RunAges;
+  readonly commitMark: CommitMark;
   readonly #context: NodeContext;
   readonly #log: LogStore;
   readonly #hooks: ReplicaHooks;
@@ -136,6 +138,7 @@ export class Replica {
     this.#pace.taken(recovered.snapshot?.sections ?? []);
     this.#logClock = new LogClock(context.ports.clock);
     this.ages = new RunAges(context, this.cell, () => this.logNow);
+    this.commitMark = new CommitMark(context, this.cell, this.raft);
     this.#gate = new AckGate(this.raft, context.timing.electionMs);
   }
 
@@ -164,7 +167,7 @@ export class Replica {
     const { established, closedFor } = this.state;
     if (established || closedFor !== '') return established;
     for (let index = this.appliedIndex + 1; index <= this.raft.lastIndex; index += 1)
-      if (isSubmit(this.raft.entry(index)!)) return true;
+      if (establishesCell(this.raft.entry(index)!)) return true;
     return false;
   }
 
@@ -200,6 +203,7 @@ export class Replica {
     this.#stopped = true;
     this.#applier.stop();
     this.ages.stop();
+    this.commitMark.stop();
     this.#timer?.cancel();
     this.#log.stop();
     this.#failAll();
@@ -356,7 +360,7 @@ export class Replica {
 
   /** Nothing of this replica is on its way to the disk: after `stop`, its files may be removed. */
   get quiet(): boolean {
-    return this.#log.quiet;
+    return this.#log.quiet && this.commitMark.quiet;
   }
 
   get waitsForRoom(): boolean {
@@ -466,6 +470,9 @@ export class Replica {
     const probe = this.#context.init.probe;
     const events = applied?.events ?? [];
     probe?.applied?.(this.#context.self, this.cell, entry, command, applied?.reply, events);
+    // The only voter of a cell never has to take over from anybody.
+    const mayTakeOver = this.config.voters.some((voter) => voter !== this.self);
+    if (mayTakeOver && (entry.kind === 'config' || createsRun(command))) this.commitMark.advance();
     this.#hooks.applied(index, events);
     this.#reads.applied(index);
     const done = pending?.done;
@@ -526,4 +533,8 @@ export class Replica {
       });
     });
   }
+}
+
+function createsRun(command: Command | undefined): boolean {
+  return command?.type === 'submit' || command?.type === 'submitPart' || command?.type === 'rerun';
 }

@@ -134,9 +134,9 @@ function newer(what: string): SkeinError {
   return new SkeinError('LOG_NEWER', `The log was written by a newer version of Skein (${what})`);
 }
 
-/** Was a run ever accepted, as far as this log says? */
+/** Was a run or a table row ever accepted, as far as this log says? */
 export function holdsRuns({ snapshot, entries }: Pick<Recovered, 'snapshot' | 'entries'>): boolean {
-  if (entries.some(isSubmit)) return true;
+  if (entries.some(establishesCell)) return true;
   if (snapshot === undefined) return false;
   try {
     return restoreImage(snapshot.sections).established;
@@ -146,10 +146,15 @@ export function holdsRuns({ snapshot, entries }: Pick<Recovered, 'snapshot' | 'e
   }
 }
 
-export function isSubmit({ kind, data }: Entry): boolean {
+/** Whether an entry creates a run or a table row. */
+export function establishesCell({ kind, data }: Entry): boolean {
   if (kind !== 'command') return false;
   const type = commandType(data);
-  return type === 'submit' || type === 'submitPart';
+  if (type !== 'nodeDrain' && type !== 'queuePause')
+    return type === 'submit' || type === 'submitPart' || type === 'put';
+  // Without a write id the entry is from a level that has no tables.
+  const command = decodeCommand(data);
+  return 'write' in command && 'on' in command && command.on;
 }
 
 /** '' if neither a snapshot nor the first entry can be read. */

@@ -7,6 +7,7 @@ import type { RunId } from '../../core/lib/ids.ts';
 import type { Execution } from '../../ports/executor.ts';
 import { listedOutputs, type ItemSource } from '../../core/cell/foreach.ts';
 import type { Noted } from '../../core/lib/written.ts';
+import { legacyKey } from '../../core/cell/idempotency.ts';
 import { seenParams } from '../../core/cell/seen-params.ts';
 import { declaredParams } from '../../core/cell/source.ts';
 import type { Given } from './given-files.ts';
@@ -46,7 +47,7 @@ export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Exec
         }),
     inputs: [],
     checkpoint: [],
-    idempotencyKey: `${runId}/${module.name}/${item.inputsHash}`,
+    idempotencyKey: item.idempotencyKey ?? legacyKey(runId, module.name, item.inputsHash),
     bundle: (name) => entryOf(spec.bundles, name),
   };
 }

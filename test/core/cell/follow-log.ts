@@ -134,6 +134,8 @@ function compare(
     case 'move':
     case 'rival':
     case 'vouch':
+    case 'put':
+    case 'delete':
   }
 }
 

@@ -1,7 +1,8 @@
 /** Cells that were one, or become one, for tests of `kin.ts` and its kind. */
 import assert from 'node:assert/strict';
-import { householdPlain, runParcel, senderOf } from '../../../src/core/cell/adopt.ts';
+import { householdPlain, runParcel, senderOf, tablesParcel } from '../../../src/core/cell/adopt.ts';
 import { homeOf, homesOf } from '../../../src/core/cell/kin.ts';
+import { TABLES_LEVEL } from '../../../src/core/cell/level.ts';
 import { fromSections, stateHash, toSections } from '../../../src/core/cell/snapshot.ts';
 import type { CellState } from '../../../src/core/cell/state.ts';
 import { succeed } from '../../../src/core/cell/successor.ts';
@@ -43,7 +44,7 @@ export function goOn(
 /** What comes before its runs. */
 export function household(absent: readonly string[], from?: CellState): Plain {
   const sender =
-    from === undefined ? { position: 0, now: 0, partedAt: 0 } : senderOf(from, from.now);
+    from === undefined ? { position: 0, now: 0, partedAt: 0, level: 0 } : senderOf(from, from.now);
   return householdPlain(sender, {
     absent: absent.map(nodeId),
     exclusive: true,
@@ -55,7 +56,7 @@ export function household(absent: readonly string[], from?: CellState): Plain {
     })),
     requestHorizon: from?.requestHorizon ?? 0,
     nodeNames: [],
-    drained: [],
+    drained: [...(from?.drained ?? [])],
     queuePaused: from?.queuePaused ?? null,
     rivals: [...(from?.kin.rivals.values() ?? [])],
   });
@@ -66,6 +67,9 @@ export function handOver(from: CellState, to: TestCell, cell = from.cellId as Ce
   const { runs } = toSections(from);
   const parcels: Plain[] = [
     household(['a'], from),
+    ...(Math.min(from.level, to.state.level) < TABLES_LEVEL
+      ? []
+      : [tablesParcel(senderOf(from, from.now), from)]),
     ...runs.map((run) => runParcel(senderOf(from, from.now), homesOf(from, run.run), run.plain())),
   ];
   for (const [number, parcel] of parcels.entries()) {

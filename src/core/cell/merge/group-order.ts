@@ -1,0 +1,75 @@
+/**
+ * Orders the runs of a concurrency group after a merge (PROTOCOL §7). They take their turns in the
+ * order of submission, whichever side accepted them. An older run that a newer one has overtaken is
+ * cancelled, because it would overwrite newer work.
+ */
+import { mutant } from '../../lib/mutants.ts';
+import { cancelledFor, hasEffects } from '../accessors.ts';
+import { cancelRun } from '../finish.ts';
+import { groupKeyOf, sortGroup } from '../groups.ts';
+import { homeOf } from '../kin.ts';
+import { editRun } from '../mutate.ts';
+import { countOf, isRunFinal, type CellState, type RunRecord } from '../state.ts';
+import type { CellEvent } from '../types.ts';
+
+/** Moves an imported run from the end of its group to its place. A run in progress here keeps its turn. */
+export function placeInGroup(state: CellState, run: RunRecord, events: CellEvent[]): void {
+  const { group } = run;
+  if (group === null || mutant(state.hooks, 'imported-run-goes-last')) return;
+  const others = [...group.runs].filter((other) => other !== run);
+  const place = others.findIndex((other) => !holdsTurn(other) && isOlder(state, run, other));
+  if (place === -1) return;
+  for (const [position, one] of others.toSpliced(place, 0, run).entries())
+    editRun(state, one).turn = position + 1;
+  sortGroup(group);
+  events.push({ type: 'rivals', at: state.now });
+}
+
+/** Cancels the runs that this run has overtaken, and this run if another one has overtaken it. */
+export function cancelOvertaken(state: CellState, run: RunRecord, events: CellEvent[]): void {
+  const { concurrency } = run.spec;
+  if (concurrency === undefined || mutant(state.hooks, 'overtaken-run-continues')) return;
+  const key = groupKeyOf(concurrency.group);
+  const live = [...(state.groups.get(key)?.runs ?? [])];
+  for (const other of live.toReversed()) cancelIfOvertaken(state, other, run, events);
+  if (isRunFinal(run.phase)) return;
+  for (const other of state.runs.values()) {
+    const name = other.spec.concurrency?.group;
+    if (name?.length === concurrency.group.length && groupKeyOf(name) === key)
+      cancelIfOvertaken(state, run, other, events);
+  }
+}
+
+function cancelIfOvertaken(
+  state: CellState,
+  run: RunRecord,
+  by: RunRecord,
+  events: CellEvent[],
+): void {
+  if (isRunFinal(run.phase) || cancelledFor(run) !== undefined) return;
+  if (run.requestKey === by.requestKey || !isOlder(state, run, by) || !hasProgress(by)) return;
+  const reason = `replaced by run ${by.shortId} of group ${by.spec.concurrency!.group}, which is newer and started during a partition`;
+  cancelRun(state, run, reason, events, run.startedAt !== 0);
+}
+
+/** Any module that succeeded may have published something, even if it is not marked `effectful`. */
+function hasProgress(run: RunRecord): boolean {
+  if (run.startedAt === 0) return false;
+  if (countOf(run, 'succeeded') > 0 || run.deferred !== null) return true;
+  return holdsTurn(run) || hasEffects(run);
+}
+
+function holdsTurn(run: RunRecord): boolean {
+  return run.startedAt !== 0 && run.group?.runs.values().next().value === run;
+}
+
+/** Clocks decide only between runs that no single log has put in order. */
+export function isOlder(state: CellState, run: RunRecord, other: RunRecord): boolean {
+  const later = run.number > other.number ? run : other;
+  if (!state.kin.homes.has(later.number)) return later !== run;
+  const [home, otherHome] = [homeOf(state, run.number), homeOf(state, other.number)];
+  if (home.cell === otherHome.cell) return home.number < otherHome.number;
+  return run.submittedAt === other.submittedAt
+    ? run.runId < other.runId
+    : run.submittedAt < other.submittedAt;
+}

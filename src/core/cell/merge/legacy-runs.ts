@@ -1,0 +1,101 @@
+/**
+ * The rules by which cells below `TABLES_LEVEL` merge runs. Logs of released versions must replay to the same state, so
+ * these rules never change. `runs.ts` has the current ones.
+ */
+import { cancelledFor } from '../accessors.ts';
+import { raiseFences } from '../fences.ts';
+import { cancelRun, maybeEndRun } from '../finish.ts';
+import { setHomes, type Home } from '../kin.ts';
+import { runPause } from '../pause.ts';
+import { answeredRun, rememberRunOf } from '../requests.ts';
+import { insertRun } from '../restore.ts';
+import { dropRecord } from '../retention.ts';
+import { isRunFinal, type CellState, type Pause, type RunRecord } from '../state.ts';
+import { hasGivenWay, isPreferred, TWIN_REASON } from '../twins.ts';
+import type { CellEvent } from '../types.ts';
+import { pairs, sayOneTwice, takeResults } from '../unite.ts';
+import { announceLiveRun } from './runs.ts';
+
+export function importLegacyRun(
+  state: CellState,
+  homes: readonly Home[],
+  run: RunRecord,
+  events: CellEvent[],
+): void {
+  const answered = answeredRun(state, run.requestKey);
+  const before = answered !== undefined && hasGivenWay(state, answered) ? undefined : answered;
+  setHomes(state, run.number, homes);
+  insertRun(state, run);
+  raiseFences(state, run);
+  if (before === undefined) rememberRunOf(state, run);
+  if (!isRunFinal(run.phase)) goOn(state, run, before, events);
+  events.push({ type: 'runAdopted', run: run.number });
+}
+
+/** @param before what its request key had led to here. */
+function goOn(
+  state: CellState,
+  run: RunRecord,
+  before: RunRecord | undefined,
+  events: CellEvent[],
+): void {
+  announceLiveRun(state, run, events);
+  // Its client asked here, too, when nobody answered there.
+  if (before !== undefined && before.phase !== 'failed')
+    endNow(state, run, `${TWIN_REASON} ${before.shortId}`, events);
+  else maybeEndRun(state, run, events);
+}
+
+/** @param pause set if the other cell paused the run during the partition. */
+export function mergeLegacyRun(
+  state: CellState,
+  homes: readonly Home[],
+  own: RunRecord,
+  other: RunRecord,
+  pause: Pause | null,
+  events: CellEvent[],
+): void {
+  if (own.phase === 'failed' && other.phase === 'succeeded') {
+    dropRecord(state, own);
+    return importLegacyRun(state, homes, other, events);
+  }
+  const run = own.number;
+  if (homes.length > 1) setHomes(state, run, homes);
+  raiseFences(state, other);
+  unite(state, own, other, events);
+  if (pause !== null) {
+    const command = { type: 'runPause', now: 0, run, on: true, reason: pause.reason } as const;
+    events.push(...runPause(state, command).events);
+  }
+  events.push({ type: 'runAdopted', run });
+}
+
+/** @param other the same run as another cell has it; nothing refers to it. */
+function unite(state: CellState, own: RunRecord, other: RunRecord, events: CellEvent[]): void {
+  if (isRunFinal(own.phase)) return sayTwice(state, own, other);
+  takeResults(state, own, other, events);
+  const reason =
+    hasGivenWay(state, other) && isPreferred(state, own) ? undefined : cancelledFor(other);
+  // Somebody said so, and nobody has taken it back. A second cancel would end what cleans up.
+  if (reason !== undefined && !isRunFinal(own.phase) && cancelledFor(own) === undefined) {
+    cancelRun(state, own, reason, events);
+    takeResults(state, own, other, events);
+  }
+  maybeEndRun(state, own, events);
+}
+
+function sayTwice(state: CellState, own: RunRecord, other: RunRecord): void {
+  for (let template = 0; template < own.spec.modules.length; template++)
+    for (const [module, theirs] of pairs(own, other, template)) sayOneTwice(state, module, theirs);
+}
+
+/** Without cleaning up. */
+export function endNow(
+  state: CellState,
+  run: RunRecord,
+  reason: string,
+  events: CellEvent[],
+): void {
+  cancelRun(state, run, reason, events);
+  if (!isRunFinal(run.phase)) cancelRun(state, run, reason, events);
+}

@@ -1,0 +1,222 @@
+/**
+ * Keeps the results that another cell recorded for modules which did not succeed here, so that a
+ * merge never reports finished work as cancelled or as never run (PROTOCOL §7). These results change
+ * only the record. They never start a module or decide how the run ends.
+ */
+import type { Fence, NodeId } from '../../lib/ids.ts';
+import { mutant } from '../../lib/mutants.ts';
+import { specOf } from '../accessors.ts';
+import { countUnmet } from '../conditions.ts';
+import { appendItems, expansionOf, forgetGathered, itemsOf } from '../foreach.ts';
+import {
+  editModule,
+  editRun,
+  forgetExecution,
+  keepExecution,
+  keepPast,
+  setOutcome,
+  setPhase,
+  type Writable,
+} from '../mutate.ts';
+import { executionsOf, pastIncluding } from '../past.ts';
+import {
+  isFinal,
+  phaseOrdinal,
+  type CellState,
+  type ForeignResult,
+  type ModuleRecord,
+  type RunRecord,
+} from '../state.ts';
+import { valuesBytes } from '../summary.ts';
+import type { Outcome } from '../types.ts';
+
+/** The code of a successful execution in the history of a module that has another result. */
+const SUPERSEDED = 'RESULT_SUPERSEDED';
+
+export function resultKey({ template, item }: Pick<ForeignResult, 'template' | 'item'>): string {
+  return `${template} ${item}`;
+}
+
+/** @param sameInputs whether the dependencies of the module have the same results in this cell. */
+export function resultOf(module: ModuleRecord, sameInputs: boolean): ForeignResult | undefined {
+  const { run, template, item, phase, outcome, holders, nodeId, attempt } = module;
+  if (phase !== 'succeeded' || outcome === null) return undefined;
+  return {
+    template,
+    item,
+    items: run.expansions.get(template)?.count ?? -1,
+    outcome,
+    holders,
+    nodeId,
+    fence: module.acceptedFence,
+    attempt,
+    startedAt: module.startedAt,
+    finishedAt: module.finishedAt,
+    sameInputs,
+  };
+}
+
+/**
+ * Records a result now if its module has ended here. Otherwise the result is deferred, and recorded
+ * when the run ends unless the module has succeeded by then.
+ * @returns the module if it was changed.
+ */
+export function keepResult(
+  state: CellState,
+  run: RunRecord,
+  result: ForeignResult,
+): ModuleRecord | undefined {
+  if (mutant(state.hooks, 'foreign-success-dropped')) return undefined;
+  const known = moduleFor(run, result);
+  if (known?.phase === 'succeeded') return undefined;
+  const template = run.modules[result.template]!;
+  if (run.summary || mayChange(known ?? template)) return record(state, run, result);
+  const deferred = (editRun(state, run).deferred ??= new Map());
+  if (!deferred.has(resultKey(result))) deferred.set(resultKey(result), result);
+  return undefined;
+}
+
+/** Call when all modules have ended and the phase of the run is decided. @returns whether any changed. */
+export function recordDeferred(state: CellState, run: RunRecord): boolean {
+  const results = [...(run.deferred?.values() ?? [])];
+  editRun(state, run).deferred = null;
+  return results.filter((result) => record(state, run, result) !== undefined).length > 0;
+}
+
+/**
+ * In a live run a failure stays until the end, because it decides how the run ends. So does a list
+ * that another module iterates over, because more results would shift its items.
+ */
+function mayChange({ run, template, phase }: ModuleRecord): boolean {
+  if (!isFinal(phase) || phase === 'failed') return false;
+  return childrenOf(run, template).every((child) => {
+    const source = specOf(child).foreach?.source;
+    const iterates = source !== undefined && 'module' in source && source.module === template;
+    return !iterates || !run.expansions.has(child.index);
+  });
+}
+
+function childrenOf(run: RunRecord, template: number): ModuleRecord[] {
+  const positions = run.childList.subarray(run.childStart[template], run.childStart[template + 1]);
+  return Array.from(positions, (position) => run.modules[position]!);
+}
+
+/** Lists of different lengths have no corresponding items. */
+function moduleFor(run: RunRecord, result: ForeignResult): ModuleRecord | undefined {
+  const expansion = run.expansions.get(result.template);
+  if ((expansion?.count ?? -1) !== result.items) return undefined;
+  return run.modules[result.item === -1 ? result.template : expansion!.first + result.item];
+}
+
+function record(state: CellState, run: RunRecord, result: ForeignResult): ModuleRecord | undefined {
+  const template = run.modules[result.template]!;
+  const lacksItems = result.items !== -1 && !run.expansions.has(template.index);
+  if (lacksItems && template.phase !== 'succeeded') addEndedItems(state, template, result.items);
+  const module = moduleFor(run, result);
+  if (module === undefined || module.phase === 'succeeded') return undefined;
+  const { outcome, fence, holders, nodeId, attempt, startedAt, finishedAt } = result;
+  const node = state.nodeNames.get(nodeId as NodeId) ?? nodeId.slice(-8);
+  const where = node === '' ? '' : ` on ${node}`;
+  const note = `succeeded${where} during a partition, while the other side recorded it as ${module.phase}`;
+  retireOwnExecution(state, module, fence);
+  if (module.item !== -1 && module.phase === 'failed') expansionOf(module).failed--;
+  replaceOutcome(state, module, outcome);
+  setPhase(state, module, 'succeeded', note);
+  const writable = editModule(state, module);
+  Object.assign(writable, {
+    acceptedFence: fence,
+    holders,
+    nodeId,
+    attempt,
+    startedAt,
+    finishedAt,
+  });
+  writable.checkpoint = null;
+  writable.generation++;
+  editRun(state, run).remade++;
+  if (!result.sameInputs) writable.staleFence = Math.max(module.staleFence, fence);
+  forgetDerived(state, module);
+  return module;
+}
+
+/** Whether the result was computed from other inputs than those its run has now. A rerun does not reuse it. */
+export function isOutdated({ acceptedFence, staleFence }: ModuleRecord): boolean {
+  return acceptedFence !== 0 && acceptedFence <= staleFence;
+}
+
+/** Adds the items of a module that ended here before its list was known. */
+function addEndedItems(state: CellState, template: ModuleRecord, count: number): void {
+  const { run } = template;
+  const expansion = appendItems(run, template, count);
+  run.counts[phaseOrdinal.ready]! += count;
+  for (const item of itemsOf(run, expansion)) {
+    setPhase(state, item, template.phase === 'skipped' ? 'skipped' : 'cancelled', template.note);
+    editModule(state, item).finishedAt = template.finishedAt;
+  }
+  expansion.open = 0;
+  if (state.finished.has(run.number)) state.finishedModules += count;
+  else state.liveModules += count;
+  forgetDerived(state, template);
+}
+
+/** Moves the execution that failed or was stopped here into the history. */
+function retireOwnExecution(state: CellState, module: ModuleRecord, accepted: Fence): void {
+  const { fence, acceptedFence, outcome } = module;
+  if (acceptedFence !== 0 && outcome !== null) {
+    keepLog(state, module, module, outcome);
+    keepPast(state, module, acceptedFence, 'failed', outcome);
+  } else if (fence !== 0 && fence !== accepted && module.past.every((one) => one.fence !== fence))
+    keepPast(state, module, fence, 'stopped');
+  forgetExecution(state, module, accepted);
+}
+
+function replaceOutcome(state: CellState, module: ModuleRecord, outcome: Outcome): void {
+  const { run } = module;
+  const before = run.valuesBytes + run.tailsLength;
+  setOutcome(state, module, outcome, valuesBytes(outcome) - valuesBytes(module.outcome));
+  if (state.finished.has(run.number))
+    state.finishedBytes += run.valuesBytes + run.tailsLength - before;
+}
+
+/** Resets what was computed from the old outcome, as restoring a snapshot would. */
+function forgetDerived(state: CellState, module: ModuleRecord): void {
+  const { run } = module;
+  const template = run.modules[module.template]!;
+  (module as Writable<ModuleRecord>).valuesDigest = null;
+  editModule(state, template).valuesDigest = null;
+  forgetGathered(template);
+  for (const child of childrenOf(run, template.index) as Writable<ModuleRecord>[]) {
+    if (module === template && run.flow === null) child.waitingOn = countUnmet(child);
+    if (child.inputsHash === '') continue;
+    child.inputsHash = '';
+    const expansion = run.expansions.get(child.index);
+    for (const item of expansion === undefined ? [] : itemsOf(run, expansion))
+      editModule(state, item).inputsHash = '';
+  }
+}
+
+/** Adds the executions that a module had in the other cell to its history here, with their logs. */
+export function keepHistory(state: CellState, module: ModuleRecord, theirs: ModuleRecord): void {
+  const known = new Set(executionsOf(module).map(({ fence }) => fence)).add(module.fence);
+  // An execution that is still in progress there is stopped when its node joins this cell.
+  const ended = theirs.finishedAt === 0 ? { ...theirs, finishedAt: state.now } : theirs;
+  const more = executionsOf(ended).filter(({ fence }) => !known.has(fence));
+  if (more.length === 0) return;
+  for (const execution of theirs.executions)
+    if (!known.has(execution.fence)) keepExecution(state, module, execution);
+  const { acceptedFence, outcome } = theirs;
+  if (acceptedFence !== 0 && outcome !== null && !known.has(acceptedFence))
+    keepLog(state, module, theirs, outcome);
+  editModule(state, module).past = pastIncluding(module, more);
+}
+
+function keepLog(state: CellState, module: ModuleRecord, of: ModuleRecord, outcome: Outcome): void {
+  keepExecution(state, module, {
+    fence: of.acceptedFence,
+    attempt: of.attempt,
+    nodeId: of.nodeId as NodeId,
+    code: outcome.error?.code ?? SUPERSEDED,
+    tail: outcome.tail,
+    log: outcome.log ?? null,
+  });
+}

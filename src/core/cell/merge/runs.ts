@@ -1,0 +1,167 @@
+/**
+ * Merges one run of another cell into this one (PROTOCOL §7). Merging the same run twice changes
+ * nothing the second time. Cells below `TABLES_LEVEL` follow the rules in `legacy-runs.ts` instead.
+ */
+import { cancelledFor } from '../accessors.ts';
+import { forgetResultsOf } from '../cache.ts';
+import { awaitCarrier, isUnderWay } from '../carried-claims.ts';
+import { raiseFences } from '../fences.ts';
+import { cancelRun, maybeEndRun, moduleEvent } from '../finish.ts';
+import { producersOf } from '../foreach.ts';
+import { lastTurn } from '../groups.ts';
+import { setHomes, type Home } from '../kin.ts';
+import { editModule, editRun } from '../mutate.ts';
+import { topologicalOrder } from '../needs.ts';
+import { mergeRunPauses } from '../pause.ts';
+import { answeredRun, rememberRunOf } from '../requests.ts';
+import { insertRun } from '../restore.ts';
+import { dropRecord } from '../retention.ts';
+import { dropSource } from '../sources.ts';
+import { isFinal, isRunFinal, type CellState, type RunRecord } from '../state.ts';
+import { hasGivenWay, isPreferred } from '../twins.ts';
+import type { CellEvent } from '../types.ts';
+import { pairs, sameResults, sayOneTwice, takeResults } from '../unite.ts';
+import { settleDuplicates } from './duplicates.ts';
+import { cancelOvertaken, placeInGroup } from './group-order.ts';
+import { keepHistory, keepResult, resultOf } from './results.ts';
+
+/** Adds a run that this cell does not have. @param cancelled why it was cancelled here, if it was. */
+export function importRun(
+  state: CellState,
+  homes: readonly Home[],
+  run: RunRecord,
+  events: CellEvent[],
+  cancelled?: string,
+): void {
+  const answered = answeredRun(state, run.requestKey);
+  const mayHaveDuplicates = state.requests.has(run.requestKey);
+  setHomes(state, run.number, homes);
+  editRun(state, run).turn = isRunFinal(run.phase) ? 0 : lastTurn(state, run);
+  insertRun(state, run);
+  raiseFences(state, run);
+  if (answered === undefined || hasGivenWay(state, answered)) rememberRunOf(state, run);
+  if (!isRunFinal(run.phase)) announceLiveRun(state, run, events);
+  if (cancelled !== undefined && cancelledFor(run) === undefined)
+    cancelRun(state, run, cancelled, events);
+  if (mayHaveDuplicates) settleDuplicates(state, run, events);
+  cancelOvertaken(state, run, events);
+  placeInGroup(state, run, events);
+  maybeEndRun(state, run, events);
+  events.push({ type: 'runAdopted', run: run.number });
+}
+
+/** Tells the planner of an imported run, and reserves its executions for the nodes that bring them. */
+export function announceLiveRun(state: CellState, run: RunRecord, events: CellEvent[]): void {
+  for (const module of run.modules) if (isUnderWay(module)) awaitCarrier(state, module);
+  events.push({ type: 'runSubmitted', run: run.number, runId: run.runId, at: state.now });
+  for (const module of run.modules)
+    if (!isFinal(module.phase) && module.waitingOn === 0) events.push(moduleEvent(state, module));
+}
+
+/** Merges two records of the same run. @param other the other cell's record; nothing refers to it. */
+export function mergeRun(
+  state: CellState,
+  homes: readonly Home[],
+  own: RunRecord,
+  other: RunRecord,
+  events: CellEvent[],
+): void {
+  Object.assign(other, { runId: own.runId, shortId: own.shortId });
+  if (owesCleanUp(state, own, other)) {
+    dropRecord(state, own);
+    return importRun(state, homes, other, events, own.reason);
+  }
+  if (homes.length > 1) setHomes(state, own.number, homes);
+  raiseFences(state, other);
+  const hadSucceeded = own.phase === 'succeeded';
+  const run = other.phase === 'succeeded' && !hadSucceeded ? other : own;
+  if (run === other) replace(state, own, other, events);
+  else combine(state, own, other, events);
+  if (run.phase === 'succeeded' && !hadSucceeded) settleDuplicates(state, run, events);
+  cancelOvertaken(state, run, events);
+  events.push({ type: 'runAdopted', run: run.number });
+}
+
+/** The run was cancelled here before it started, so it has not cleaned up what it did there. */
+function owesCleanUp(state: CellState, own: RunRecord, other: RunRecord): boolean {
+  if (own.phase !== 'cancelled' || own.startedAt !== 0 || hasGivenWay(state, own)) return false;
+  return other.flow !== null && other.startedAt !== 0;
+}
+
+/** The run succeeded there, which leaves nothing to run or to cancel. It keeps its id and number. */
+function replace(state: CellState, own: RunRecord, other: RunRecord, events: CellEvent[]): void {
+  const before = own.modules.map(({ phase }) => phase);
+  if (!isRunFinal(own.phase)) {
+    const ending: CellEvent[] = [];
+    cancelRun(state, own, '', ending, false);
+    for (const event of ending)
+      if (event.type === 'runFinal') events.push({ ...event, phase: other.phase });
+      else if (event.type === 'claimEnded') events.push({ ...event, why: 'superseded' });
+      else if (event.type === 'runTurn') events.push(event);
+  }
+  forgetResultsOf(state, own);
+  dropSource(state, own);
+  state.finished.delete(own.number);
+  state.finishedModules -= own.modules.length;
+  state.finishedBytes -= own.valuesBytes + own.tailsLength;
+  Object.assign(other, { number: own.number, rerunOf: own.rerunOf, rerunOfId: own.rerunOfId });
+  insertRun(state, other);
+  keepResults(state, other, own, []);
+  // A module changes its final phase only with a new generation.
+  for (const module of other.modules) {
+    const { template, item } = module;
+    const { first = 0, count = 0 } = own.expansions.get(template) ?? {};
+    const ours = item >= count ? undefined : own.modules[item === -1 ? template : first + item];
+    const phase = before[ours?.index ?? -1];
+    if (phase === undefined || !isFinal(phase) || phase === module.phase) continue;
+    const generation = Math.max(module.generation, ours!.generation + 1);
+    editRun(state, other).remade += generation - module.generation;
+    editModule(state, module).generation = generation;
+  }
+}
+
+/** Continues with this cell's record, and adds to it what happened there. */
+function combine(state: CellState, own: RunRecord, other: RunRecord, events: CellEvent[]): void {
+  if (own.startedAt === 0 && other.startedAt !== 0) {
+    const writable = editRun(state, own);
+    writable.startedAt = other.startedAt;
+    if (own.phase === 'queued') writable.phase = 'running';
+  }
+  if (!isRunFinal(own.phase)) takeResults(state, own, other, events);
+  const gaveWay = hasGivenWay(state, other);
+  const reason = gaveWay && isPreferred(state, own) ? undefined : cancelledFor(other);
+  // A cancel on each side counts as one, because a second one would stop the clean-up.
+  if (reason !== undefined && !isRunFinal(own.phase) && cancelledFor(own) === undefined) {
+    cancelRun(state, own, reason, events, !(gaveWay && isRunFinal(other.phase)));
+    if (!isRunFinal(own.phase)) takeResults(state, own, other, events);
+  }
+  if (!isRunFinal(own.phase)) mergeRunPauses(state, own, other, events);
+  keepResults(state, own, other, events);
+  maybeEndRun(state, own, events);
+}
+
+/** Keeps every success of `other` that `own` lacks, and the history of executions that `other` had. */
+function keepResults(
+  state: CellState,
+  own: RunRecord,
+  other: RunRecord,
+  events: CellEvent[],
+): void {
+  const { modules } = own.spec;
+  const same = new Uint8Array(modules.length);
+  for (const template of topologicalOrder(modules)) {
+    const sameInputs = modules[template]!.needs.every((need) => same[need] === 1);
+    for (const theirs of new Set([...producersOf(other, template), other.modules[template]!])) {
+      const result = resultOf(theirs, sameInputs);
+      const changed = result === undefined ? undefined : keepResult(state, own, result);
+      if (changed !== undefined && !own.summary) events.push(moduleEvent(state, changed));
+    }
+    for (const [module, theirs] of pairs(own, other, template)) {
+      sayOneTwice(state, module, theirs);
+      if (isFinal(module.phase) || theirs.phase === 'succeeded') keepHistory(state, module, theirs);
+    }
+    same[template] = sameResults(own, other, template) ? 1 : 0;
+  }
+  for (const result of other.deferred?.values() ?? [])
+    keepResult(state, own, { ...result, sameInputs: false });
+}

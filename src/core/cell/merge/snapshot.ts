@@ -1,0 +1,61 @@
+/** The encoded form of the fields of a live run that exist for merges and upgrades. */
+import type { NodeId, RunId } from '../../lib/ids.ts';
+import { damaged, PlainReader, type Plain } from '../../lib/plain.ts';
+import { FOREACH_ITEMS_MAX } from '../limits.ts';
+import type { Writable } from '../mutate.ts';
+import { outcomePlain, readOutcome } from '../outcome-plain.ts';
+import { textsOf } from '../record-plain.ts';
+import type { ForeignResult, RunRecord } from '../state.ts';
+import { readTable, tablePlain } from '../tables/snapshot.ts';
+import { resultKey } from './results.ts';
+
+/** @returns undefined when all of them have their defaults, as in most runs. */
+export function mergeFieldsPlain(run: RunRecord): Plain | undefined {
+  const { legacyKeyPrefix, turn, pauses, deferred } = run;
+  if (legacyKeyPrefix === '' && turn === 0 && pauses === null && deferred === null)
+    return undefined;
+  const results = Array.from(deferred?.values() ?? [], resultPlain);
+  return [legacyKeyPrefix, turn, pauses === null ? null : tablePlain(pauses), results];
+}
+
+function resultPlain(result: ForeignResult): Plain {
+  const { template, item, items, outcome, holders, nodeId, fence, attempt } = result;
+  const { startedAt, finishedAt, sameInputs } = result;
+  const execution = [holders, nodeId, fence, attempt, startedAt, finishedAt, sameInputs];
+  return [template, item + 1, items + 1, outcomePlain(outcome), ...execution];
+}
+
+/** @throws SkeinError LOG_DAMAGED */
+export function readMergeFields(run: Writable<RunRecord>, plain: readonly Plain[]): void {
+  const reader = new PlainReader(plain, 'merge fields of a run');
+  run.legacyKeyPrefix = reader.text() as RunId | '';
+  run.turn = reader.count();
+  const pauses = reader.listOrNull();
+  run.pauses = pauses === null ? null : readTable('pauses', pauses);
+  const results = reader.list().map((item) => readResult(run, new PlainReader(item, 'result')));
+  reader.end();
+  run.deferred = results.length === 0 ? null : new Map(results.map((one) => [resultKey(one), one]));
+}
+
+function readResult(run: RunRecord, reader: PlainReader): ForeignResult {
+  const result = {
+    template: reader.count(),
+    item: reader.count() - 1,
+    items: reader.count() - 1,
+    outcome: readOutcome(new PlainReader(reader.list(), 'outcome')),
+    holders: textsOf(reader.list()) as NodeId[],
+    nodeId: reader.text() as NodeId | '',
+    fence: reader.count(),
+    attempt: reader.count(),
+    startedAt: reader.count(),
+    finishedAt: reader.count(),
+    sameInputs: reader.flag(),
+  };
+  reader.end();
+  const { template, item, items } = result;
+  const module = run.spec.modules[template];
+  const isItemValid = items === -1 ? item === -1 : module?.foreach !== undefined && item < items;
+  if (module === undefined || !isItemValid || items > FOREACH_ITEMS_MAX)
+    throw damaged(`run ${run.number} has a result for a module that does not exist`);
+  return result;
+}

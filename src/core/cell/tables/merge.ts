@@ -1,0 +1,44 @@
+/**
+ * The merge rule of replicated tables: a deletion wins; otherwise the version with more writes;
+ * otherwise the one with the higher id. Neither clocks nor the rank of cells take part, so the
+ * result does not depend on the order of merges, and merging the same copy twice changes nothing.
+ */
+import { trimTombstones, type Row, type Table, type Version } from './table.ts';
+
+/** Adds what `other` knows to `table`. */
+export function mergeTable(table: Table, other: Table): void {
+  const { rows, tombstones } = table;
+  for (const id of other.tombstones) tombstones.add(id);
+  for (const key of new Set([...rows.keys(), ...other.rows.keys()])) {
+    const all = [...(rows.get(key) ?? []), ...(other.rows.get(key) ?? [])];
+    const live = all.filter(({ id }) => !tombstones.has(id));
+    const merged = Array.from(Map.groupBy(live, ({ id }) => id).values(), mergeRow);
+    merged.sort((a, b) => a.at - b.at || compare(a.id, b.id));
+    if (merged.length === 0) rows.delete(key);
+    else rows.set(key, merged);
+  }
+  trimTombstones(table);
+}
+
+/** A version that lost without being replaced by another one is kept as a conflict. */
+function mergeRow(copies: readonly Row[]): Row {
+  const all = copies.flatMap(({ versions }) => versions).sort(byPrecedence);
+  const [winner, ...losers] = all as [Version, ...Version[]];
+  const seen = new Set([winner.id, ...all.flatMap(({ replaced }) => replaced)]);
+  const conflicts: Version[] = [];
+  for (const version of losers) {
+    if (!seen.has(version.id)) conflicts.push(version);
+    seen.add(version.id);
+  }
+  const at = Math.min(...copies.map((row) => row.at));
+  return { id: copies[0]!.id, at, versions: [winner, ...conflicts] };
+}
+
+/** A write that two cells applied to different rows has one id and two values. */
+function byPrecedence(a: Version, b: Version): number {
+  return b.count - a.count || compare(b.id, a.id) || compare(b.value, a.value);
+}
+
+function compare(a: string, b: string): number {
+  return a < b ? -1 : a > b ? 1 : 0;
+}

@@ -1,0 +1,137 @@
+/** The log commands `put` and `delete`, and the import of another cell's tables. */
+import {
+  isTableName,
+  PAUSE_KEY,
+  tableNames,
+  tables,
+  type TableDefinition,
+  type TableName,
+} from '../../../records/tables.ts';
+import type { NodeId } from '../../lib/ids.ts';
+import { mutant } from '../../lib/mutants.ts';
+import { TABLES_LEVEL } from '../level.ts';
+import { NAME_LENGTH_MAX } from '../limits.ts';
+import { lowerAllMemory } from '../raised-memory.ts';
+import { ok, refuse, type Applied } from '../reply.ts';
+import type { CellState, Pause } from '../state.ts';
+import type { CellEvent, Command, Reply } from '../types.ts';
+import { mergeTable } from './merge.ts';
+import type { Tables } from './snapshot.ts';
+import { createRow, deleteRows, editRow, isEmpty, newRow, type Table } from './table.ts';
+import { decodeValue } from './values.ts';
+
+type Put = Omit<Extract<Command, { type: 'put' }>, 'type' | 'now'>;
+type Delete = Omit<Extract<Command, { type: 'delete' }>, 'type' | 'now'>;
+
+export function put(state: CellState, command: Put): Applied {
+  const { table: name, key, value } = command;
+  if (!isTableName(name) || state.level < TABLES_LEVEL) return unknownTable(name);
+  if (!isValidKey(name, key))
+    return invalid(
+      `a key in ${name} must be ${tables[name].key}, and ${JSON.stringify(key)} is not`,
+    );
+  if (decodeValue(name, value) === undefined) return invalid(`the value is not valid in ${name}`);
+  const write = writeOf(state, command);
+  const reply = putRow(state.tables[name], tables[name], { ...command, write }, state.now);
+  return { reply, events: reply === ok ? changed(state, name, [key]) : [] };
+}
+
+/** Writes to a table that is not one of the cell's own, too: the pauses of a run are such a table. */
+export function putRow(
+  table: Table,
+  { kind, keysMax }: TableDefinition,
+  { key, row: id, value, write }: Required<Omit<Put, 'table'>>,
+  now: number,
+): Reply {
+  const rows = table.rows.get(key) ?? [];
+  const [first] = rows;
+  if (first === undefined && table.rows.size >= keysMax)
+    return refuse('LIMIT_EXCEEDED', `the table is full: it holds at most ${keysMax} keys`);
+  if (id === '' && (first === undefined || kind === 'flag')) {
+    createRow(table, key, newRow(write, first?.versions[0].value ?? value, first?.at ?? now));
+    return ok;
+  }
+  const [row, another] = rows.filter((one) => id === '' || one.id === id);
+  if (row === undefined) return refuse('REQUEST_INVALID', `${key} has no row ${id}`);
+  if (another !== undefined) {
+    const ids = rows.map((one) => one.id).join(', ');
+    return refuse('REQUEST_INVALID', `${key} has several rows since a merge; name one of ${ids}`);
+  }
+  editRow(table, key, row, write, value);
+  return ok;
+}
+
+export function remove(state: CellState, { table: name, key, row }: Delete): Applied {
+  if (!isTableName(name) || state.level < TABLES_LEVEL) return unknownTable(name);
+  const table = state.tables[name];
+  if (!table.rows.has(key)) return { reply: ok, events: [] };
+  deleteRows(table, key, row === '' ? undefined : row);
+  if (mutant(state.hooks, 'tombstones-dropped')) table.tombstones.clear();
+  return { reply: ok, events: changed(state, name, [key]) };
+}
+
+export function mergeTables(state: CellState, other: Tables): CellEvent[] {
+  return tableNames.flatMap((name) => {
+    if (isEmpty(other[name])) return [];
+    const table = state.tables[name];
+    const keys = new Set([...table.rows.keys(), ...other[name].rows.keys()]);
+    mergeTable(table, other[name]);
+    return changed(state, name, keys);
+  });
+}
+
+/** A command that was proposed without a write id is identified by its place in the log. */
+export function writeOf(state: CellState, { write }: { readonly write?: string }): string {
+  return write ?? `${state.cellId} ${state.appliedIndex}`;
+}
+
+export function pauseOf(table: Table | null): Pause | null {
+  const row = table?.rows.get(PAUSE_KEY)?.[0];
+  return row === undefined
+    ? null
+    : { ...decodeValue('pauses', row.versions[0].value)!, at: row.at };
+}
+
+function changed(state: CellState, name: TableName, keys: Iterable<string>): CellEvent[] {
+  state.sharedRevision = state.appliedIndex;
+  // A cell with rows or tombstones has something to lose, so it merges instead of being wiped.
+  if (!mutant(state.hooks, 'rows-do-not-establish')) state.established = true;
+  return views[name]?.(state, [...keys]) ?? [];
+}
+
+type View = (state: CellState, keys: readonly string[]) => CellEvent[];
+
+/** Updates the fields of the state that mirror a table, for the code that reads them on every claim. */
+const views: Partial<Record<TableName, View>> = {
+  drains(state, keys) {
+    const events: CellEvent[] = [];
+    for (const node of keys as readonly NodeId[]) {
+      const on = state.tables.drains.rows.has(node);
+      if (state.drained.has(node) === on) continue;
+      if (on) state.drained.add(node);
+      else state.drained.delete(node);
+      events.push({ type: 'nodeDrain', node, on });
+    }
+    if (events.length > 0) lowerAllMemory(state);
+    return events;
+  },
+  pauses(state) {
+    const wasOn = state.queuePaused !== null;
+    state.queuePaused = pauseOf(state.tables.pauses);
+    const on = state.queuePaused !== null;
+    return on === wasOn ? [] : [{ type: 'queuePaused', on, at: state.now }];
+  },
+};
+
+function isValidKey(name: TableName, key: string): boolean {
+  if (name === 'pauses') return key === PAUSE_KEY;
+  return key !== '' && key.length <= NAME_LENGTH_MAX && key.isWellFormed();
+}
+
+function unknownTable(name: string): Applied {
+  return invalid(`there is no table ${JSON.stringify(name)}; tables: ${tableNames.join(', ')}`);
+}
+
+function invalid(message: string): Applied {
+  return { reply: refuse('REQUEST_INVALID', message), events: [] };
+}

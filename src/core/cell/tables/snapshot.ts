@@ -1,0 +1,78 @@
+/** The encoded form of replicated tables, which snapshots, state hashes and merges share. */
+import { isTableName, tableNames, type TableName } from '../../../records/tables.ts';
+import { damaged, PlainReader, type Plain } from '../../lib/plain.ts';
+import { textsOf } from '../record-plain.ts';
+import { emptyTable, isEmpty, type Row, type Table, type Version } from './table.ts';
+import { decodeValue } from './values.ts';
+
+export type Tables = Readonly<Record<TableName, Table>>;
+
+export function emptyTables(): Tables {
+  return Object.fromEntries(tableNames.map((name) => [name, emptyTable()])) as Tables;
+}
+
+/** Empty tables are left out, so declaring a new table does not change existing snapshots. */
+export function tablesPlain(tables: Tables): Plain[] {
+  return tableNames.flatMap((name) =>
+    isEmpty(tables[name]) ? [] : [[name, tablePlain(tables[name])]],
+  );
+}
+
+export function tablePlain({ rows, tombstones }: Table): Plain {
+  return [Array.from(rows, ([key, all]) => [key, all.map(rowPlain)]), [...tombstones]];
+}
+
+function rowPlain({ id, at, versions }: Row): Plain {
+  return [id, at, versions.map((one) => [one.id, one.count, one.value, one.replaced])];
+}
+
+/** @throws SkeinError LOG_DAMAGED */
+export function readTables(list: readonly Plain[]): Tables {
+  const tables = { ...emptyTables() };
+  for (const item of list) {
+    const reader = new PlainReader(item, 'table');
+    const name = reader.text();
+    if (!isTableName(name)) throw damaged(`unknown table ${name}`);
+    tables[name] = readTable(name, reader.list());
+    reader.end();
+  }
+  return tables;
+}
+
+/** @throws SkeinError LOG_DAMAGED */
+export function readTable(name: TableName, plain: readonly Plain[]): Table {
+  const reader = new PlainReader(plain, `table ${name}`);
+  const rows = new Map<string, readonly Row[]>();
+  for (const item of reader.list()) {
+    const entry = new PlainReader(item, `key in ${name}`);
+    const key = entry.text();
+    const all = entry.list().map((row) => readRow(name, new PlainReader(row, `row in ${name}`)));
+    if (all.length === 0) throw damaged(`a key in ${name} has no row`);
+    rows.set(key, all);
+  }
+  const tombstones = new Set(textsOf(reader.list()));
+  reader.end();
+  return { rows, tombstones };
+}
+
+function readRow(name: TableName, reader: PlainReader): Row {
+  const id = reader.text();
+  const at = reader.count();
+  const [current, ...conflicts] = reader.list().map((version) => readVersion(name, version));
+  reader.end();
+  if (current === undefined) throw damaged(`a row in ${name} has no value`);
+  return { id, at, versions: [current, ...conflicts] };
+}
+
+function readVersion(name: TableName, plain: Plain): Version {
+  const reader = new PlainReader(plain, `version in ${name}`);
+  const version = {
+    id: reader.text(),
+    count: reader.count(),
+    value: reader.text(),
+    replaced: textsOf(reader.list()),
+  };
+  reader.end();
+  if (decodeValue(name, version.value) === undefined) throw damaged(`invalid value in ${name}`);
+  return version;
+}

@@ -1,0 +1,40 @@
+/** Encodes and checks the values of rows, following the declarations in `records/tables.ts`. */
+import { isSkeinError } from '../../../errors.ts';
+import type { Infer } from '../../../records/shape.ts';
+import { tableNames, tables, type TableName } from '../../../records/tables.ts';
+import { PlainReader, type Plain } from '../../lib/plain.ts';
+import { fitOf } from '../record-check.ts';
+import { plainOf, type RecordPlain } from '../record-plain.ts';
+
+export type ValueOf<Name extends TableName> = Infer<(typeof tables)[Name]['value']>;
+
+interface Codec extends RecordPlain<object> {
+  readonly fits: (value: object) => boolean;
+}
+
+const codecs = Object.fromEntries(
+  tableNames.map((name) => {
+    const { value } = tables[name];
+    return [name, { ...plainOf(value, `value in ${name}`), fits: fitOf(value) }];
+  }),
+) as Readonly<Record<TableName, Codec>>;
+
+export function encodeValue<Name extends TableName>(table: Name, value: ValueOf<Name>): string {
+  return JSON.stringify(codecs[table].fields(value));
+}
+
+/** @returns undefined if the text is not a valid value of this table. */
+export function decodeValue<Name extends TableName>(
+  table: Name,
+  text: string,
+): ValueOf<Name> | undefined {
+  try {
+    const reader = new PlainReader(new PlainReader([text], table).json() as Plain, table);
+    const value = codecs[table].read(reader);
+    reader.end();
+    return codecs[table].fits(value) ? (value as ValueOf<Name>) : undefined;
+  } catch (error) {
+    if (!isSkeinError(error, 'LOG_DAMAGED')) throw error;
+    return undefined;
+  }
+}

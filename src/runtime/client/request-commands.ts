@@ -1,0 +1,59 @@
+/** Turns a client's request into the log commands that record it. */
+import { TABLES_LEVEL } from '../../core/cell/level.ts';
+import type { Command } from '../../core/cell/types.ts';
+import { SUBMIT_PART_BYTES, SUBMIT_WHOLE_BYTES_MAX } from '../../protocol/limits.ts';
+import type { ClientRequest } from '../../protocol/messages.ts';
+import { decodeSpec } from '../../protocol/spec-codec.ts';
+import type { Leader } from '../leader/leader.ts';
+
+/** A large submit becomes several parts, of which the last one creates the run. */
+export function commandsOf(request: ClientRequest, bytes: Uint8Array, leader: Leader): Command[] {
+  const now = leader.stamp();
+  switch (request.type) {
+    case 'cancel':
+    case 'vouch':
+    case 'insist':
+    case 'put':
+    case 'delete':
+      return [{ ...request, now }];
+    case 'drain':
+      return [{ ...request, type: 'nodeDrain', now }];
+    case 'pauseRun':
+      return [{ ...request, type: 'runPause', now }];
+    case 'pauseQueue':
+      return [{ ...request, type: 'queuePause', now }];
+    case 'closed':
+      return [{ ...request, type: 'rival', now, to: 'over' }];
+    case 'removeRun':
+      return [
+        leader.level >= 1
+          ? { ...request, type: 'remove', now }
+          : { type: 'retire', now, runs: [request.run] },
+      ];
+    case 'rerun':
+      return [{ ...request, now, ...keyScheme(leader) }];
+    case 'submit': {
+      const common = { ...request, now, ...keyScheme(leader) };
+      if (bytes.length <= SUBMIT_WHOLE_BYTES_MAX) return [{ ...common, spec: decodeSpec(bytes) }];
+      return partsOf(bytes).map((part) => ({ ...common, type: 'submitPart', ...part }));
+    }
+    case 'adopt':
+      return partsOf(bytes).map((part) => ({ ...request, now, ...part }));
+  }
+}
+
+/** All executions of a module must get the same idempotency key, whichever node runs them. */
+function keyScheme(leader: Leader): { readonly legacyKeys?: true } {
+  return leader.level >= TABLES_LEVEL && leader.hasOlderWorker ? { legacyKeys: true } : {};
+}
+
+function partsOf(
+  bytes: Uint8Array,
+): Array<{ readonly part: number; readonly parts: number; readonly bytes: Uint8Array }> {
+  const parts = Math.max(1, Math.ceil(bytes.length / SUBMIT_PART_BYTES));
+  return Array.from({ length: parts }, (_, part) => ({
+    part,
+    parts,
+    bytes: bytes.subarray(part * SUBMIT_PART_BYTES, (part + 1) * SUBMIT_PART_BYTES),
+  }));
+}
