@@ -251,3 +251,14 @@ test('whoever has nothing to send yet is waited for; a node that takes nothing, 
     );
   await assert.rejects(upload(mute, Readable.from(slowly())), /no answer in time/);
 });
+
+test('a request is repeated after a 429 only if the node marks it as retryable', async (t) => {
+  const refusals = [{ retryable: true }, {}];
+  const busy = await serve(t, (_request, response) => {
+    const detail = `${refusals.length} left`;
+    response
+      .writeHead(429)
+      .end(JSON.stringify({ code: 'LIMIT_EXCEEDED', detail, ...refusals.shift() }));
+  });
+  await assert.rejects(new Client({ endpoints: () => [busy], patienceMs: 0 }).post('/x'), /1 left/);
+});

@@ -7,7 +7,7 @@ export const SMALL_SUBMISSION_BYTES_MAX = 1024 * 1024;
 /** Bodies of all small submissions that one node handles at a time. @limit http */
 export const SMALL_SUBMISSIONS_BYTES_MAX = 32 * 1024 * 1024;
 /** Bodies of all larger submissions that one node handles at a time. @limit http */
-export const LARGE_SUBMISSIONS_BYTES_MAX = SUBMISSION_BYTES_MAX;
+export const LARGE_SUBMISSIONS_BYTES_MAX = 128 * 1024 * 1024;
 /** Time that a submission waits for its turn before it is refused with 429. @limit http The command line gives up on a silent node after 35 s. */
 export const SUBMISSION_WAIT_MS_MAX = 20_000;
 /** The start of a body is buffered without a reservation, so a client that sends only headers holds none. */
