@@ -1,6 +1,6 @@
 /** What happens to the blobs of machines: one is taken away or changed, all of them are gone after a crash, there is no room for more. */
 import type { Cid } from '../src/core/lib/ids.ts';
-import type { FaultBench, FaultKind } from './injector.ts';
+import type { FaultBench, FaultKind, Injection } from './injector.ts';
 import type { SimNode } from './sim-node.ts';
 
 export class BlobFaults {
@@ -77,25 +77,25 @@ export class BlobFaults {
     return true;
   }
 
-  #pin(): boolean | 'nothing' {
+  #pin(): Injection {
     const { cluster, random } = this.#bench;
     const node = this.#holder();
     if (node === undefined) return 'nothing';
     const { incarnation } = node;
-    if (node.state !== 'up' || incarnation === undefined) return false;
+    if (node.state !== 'up' || incarnation === undefined) return 'nothing';
     const cid = random.pick([...node.blobs.whole.keys()]);
-    if (incarnation.runtime.blobs.get(cid) === undefined) return false;
+    if (incarnation.runtime.blobs.get(cid) === undefined) return 'nothing';
     cluster.line(node.name, `is told to pin ${cid}`);
     incarnation.process.run(() => incarnation.runtime.blobs.pin(cid, true, () => undefined));
     return true;
   }
 
   /** The disk would take more: what is there has to make room for what comes. */
-  #tighten(): boolean | 'nothing' {
+  #tighten(): Injection {
     const { cluster, mix, random } = this.#bench;
     const node = this.#holder();
     if (node === undefined) return 'nothing';
-    if (node.blobs.bytesTold !== Infinity) return false;
+    if (node.blobs.bytesTold !== Infinity) return 'nothing';
     node.blobs.bytesTold = Math.ceil(node.blobs.bytes * random.between(0.8, 2));
     cluster.line(
       node.name,
@@ -107,10 +107,10 @@ export class BlobFaults {
     return true;
   }
 
-  #full(): boolean {
+  #full(): Injection {
     const { cluster, mix, random } = this.#bench;
     const free = cluster.nodes.filter(({ blobs }) => blobs.bytesMax === Infinity);
-    if (free.length === 0) return false;
+    if (free.length === 0) return 'nothing';
     const node = random.pick(free);
     cluster.line(node.name, 'has no room for more blobs');
     node.blobs.bytesMax = node.blobs.bytes;

@@ -428,6 +428,8 @@ export class Cluster {
     const fault = (operation: DiskOperation): DiskFault | undefined => {
       const node = this.nodes[index];
       node?.onDiskWrite?.();
+      if (node !== undefined && (operation.type === 'write' || operation.type === 'sync'))
+        node.diskOperations[operation.type] += 1;
       const verdict = node?.diskFault?.(operation);
       // A lack of room ends no node.
       if (verdict?.type === 'error' && !isDiskFull(verdict.error) && node !== undefined)

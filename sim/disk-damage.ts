@@ -10,7 +10,8 @@ import { IDENTITY_FILE, listStorage } from '../src/runtime/storage/names.ts';
 import { isSkeinError } from '../src/errors.ts';
 import { canLose } from './core-heal.ts';
 import { imageReader } from './disk.ts';
-import type { FaultBench, FaultKind } from './injector.ts';
+import { RETRY_MS_MAX } from './faults.ts';
+import type { FaultBench, FaultKind, Injection } from './injector.ts';
 import type { SimNode } from './sim-node.ts';
 
 type Image = ReadonlyMap<string, Uint8Array>;
@@ -45,17 +46,17 @@ export class DiskDamage {
   }
 
   /** Anywhere but in the last frame, where a flip cannot be told from a torn write (PROTOCOL §1). */
-  #flip(): boolean {
+  #flip(): Injection {
     const { cluster, random } = this.#bench;
     const node = this.#victim();
-    if (node === undefined) return false;
+    if (node === undefined) return 'nothing';
     cluster.crashNode(node, 'power');
     // What the power cut left is looked at before anything changes.
     node.synced('' as CellId);
     const before = node.disk.syncedImage();
     // A second flip of the same bit of a damaged disk would mend it, and what was lost would be back.
     const places = isWhole(before) ? flippable(before) : [];
-    if (places.length === 0) return this.#later(node, false);
+    if (places.length === 0) return this.#later(node, 'nothing');
     const { file, bytes } = random.pick(places);
     const [offset, bit] = [random.int(0, bytes - 1), random.int(0, 7)];
     node.disk.flipBit(file, offset, bit);
@@ -71,10 +72,10 @@ export class DiskDamage {
     return this.#later(node, true);
   }
 
-  #wipe(): boolean {
+  #wipe(): Injection {
     const { cluster } = this.#bench;
     const node = this.#victim();
-    if (node === undefined) return false;
+    if (node === undefined) return 'nothing';
     cluster.crashNode(node, 'power');
     cluster.replaceDisk(node);
     return this.#later(node, true);
@@ -84,22 +85,22 @@ export class DiskDamage {
    * From now on safety is not claimed (PROTOCOL §1): a violation is counted. It happens when the backup is old enough; to
    * take one is nothing yet.
    */
-  #rollback(): boolean {
+  #rollback(): Injection {
     const { cluster, random } = this.#bench;
     const { now } = cluster.kernel;
     if (this.#backup === undefined) {
       const up = cluster.up();
-      if (up.length === 0) return false;
+      if (up.length === 0) return 'nothing';
       const node = random.pick(up);
       const ageMs = Math.min(
         random.exponential(BACKUP_AGE_MEAN_MS),
         BACKUP_AGE_SHARE * this.#bench.remainingMs(),
       );
       this.#backup = { node, image: new Map(node.disk.syncedImage()), restoreAt: now + ageMs };
-      return false;
+      return this.#waiting();
     }
     const { node, image, restoreAt } = this.#backup;
-    if (now < restoreAt) return false;
+    if (now < restoreAt) return this.#waiting();
     this.#backup = undefined;
     cluster.crashNode(node, 'power');
     cluster.line(node.name, 'its disk is rolled back');
@@ -109,15 +110,22 @@ export class DiskDamage {
     return this.#later(node, true);
   }
 
+  /** A backup that is taken in the last moments of the faults has no chance of being restored. */
+  #waiting(): Injection {
+    const { cluster } = this.#bench;
+    const endsAt = cluster.kernel.now + this.#bench.remainingMs();
+    return (this.#backup?.restoreAt ?? endsAt) + RETRY_MS_MAX < endsAt ? false : 'nothing';
+  }
+
   /** The log of one node on another machine, which has a key of its own and so is another member. */
-  #clone(): boolean {
+  #clone(): Injection {
     const { cluster, random } = this.#bench;
     const node = this.#victim();
     // The copy of a copy could be what this node itself once had: a rollback, which is another matter.
     const others = cluster.nodes.filter(
       (other) => other !== node && other.synced('' as CellId).member !== '',
     );
-    if (node === undefined || others.length === 0) return false;
+    if (node === undefined || others.length === 0) return 'nothing';
     const source = random.pick(others);
     cluster.crashNode(node, 'power');
     cluster.replaceDisk(node, source);
@@ -130,7 +138,7 @@ export class DiskDamage {
     return candidates.length === 0 ? undefined : random.pick(candidates);
   }
 
-  #later(node: SimNode, happened: boolean): boolean {
+  #later(node: SimNode, happened: Injection): Injection {
     const { cluster, mix, random } = this.#bench;
     this.#bench.after(random.exponential(mix.downMeanMs), () => {
       if (node.state === 'down') cluster.bootNode(node);

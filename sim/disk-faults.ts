@@ -3,7 +3,7 @@
  * others give back as well: only what is written over old bytes finds room.
  */
 import type { DiskFault, DiskOperation } from './disk.ts';
-import type { FaultBench, FaultKind } from './injector.ts';
+import type { FaultBench, FaultKind, Injection } from './injector.ts';
 import type { SimNode } from './sim-node.ts';
 
 /** A full disk still takes up to so many bytes. */
@@ -33,9 +33,9 @@ export class DiskFaults {
   }
 
   /** The next operation that changes something fails: more often the sync, since that is where errors show. */
-  #error(): false | 'armed' {
+  #error(): Injection {
     const node = this.#pick(({ replica }) => replica !== undefined);
-    if (node === undefined) return false;
+    if (node === undefined) return 'nothing';
     const wanted = this.#bench.random.chance(0.7) ? 'sync' : 'write';
     this.#line(node, `its next ${wanted} will fail`);
     node.diskFault = ({ type, name }) => {
@@ -44,14 +44,15 @@ export class DiskFaults {
       this.#bench.count('diskErrors');
       return { type: 'error', error: diskError('EIO', `i/o error, ${type} '${name}'`) };
     };
-    return 'armed';
+    const before = node.diskOperations[wanted];
+    return { hadOccasion: () => node.diskOperations[wanted] > before };
   }
 
   /** Whatever begins now is done when the stall is over. */
-  #stall(): boolean {
+  #stall(): Injection {
     const { cluster, mix, random } = this.#bench;
     const node = this.#pick();
-    if (node === undefined) return false;
+    if (node === undefined) return 'nothing';
     const until = cluster.kernel.now + random.exponential(mix.diskStallMeanMs);
     this.#line(node, `stalls for ${((until - cluster.kernel.now) / 1000).toFixed(1)} s`);
     node.diskStalledUntil = until;
@@ -62,10 +63,10 @@ export class DiskFaults {
     return true;
   }
 
-  #full(): boolean {
+  #full(): Injection {
     const { mix, random } = this.#bench;
     const node = this.#pick();
-    if (node === undefined) return false;
+    if (node === undefined) return 'nothing';
     let freeBytes = random.int(0, LAST_BYTES_MAX);
     this.#line(node, `is full but for ${freeBytes} bytes`);
     const ms = random.exponential(mix.diskFullMeanMs);

@@ -128,6 +128,8 @@ export const NO_FAULTS: FaultMix = {
 
 /** Any two clocks then run within 10 % of each other (PROTOCOL §9, S20). */
 export const DRIFT_MAX = 0.045;
+/** A fault that is not possible at the moment is tried again within this time, virtual ms. */
+export const RETRY_MS_MAX = 300;
 const [SECOND_MS, MINUTE_MS, HOUR_MS] = [1000, 60_000, 3_600_000];
 /** Longer than finished runs and files are kept. */
 const MONTH_MS = 30 * 24 * HOUR_MS;

@@ -4,7 +4,7 @@ import { CellFaults } from './cell-faults.ts';
 import type { Cluster } from './cluster.ts';
 import { DiskDamage } from './disk-damage.ts';
 import { DiskFaults } from './disk-faults.ts';
-import type { FaultMix } from './faults.ts';
+import { RETRY_MS_MAX, type FaultMix } from './faults.ts';
 import { MachineFaults } from './machine-faults.ts';
 import { MembershipFaults } from './membership-faults.ts';
 import type { PartingMix } from './parting.ts';
@@ -13,8 +13,8 @@ import type { Prng } from './prng.ts';
 
 /** The first fault of each kind comes within this share of the time, so that every kind really happens. */
 const FIRST_WITHIN = 0.6;
-/** A fault that is not possible at the moment is tried again after about this long. */
-const AGAIN_MS = 200;
+/** The mean time before a fault that is not possible at the moment is tried again. */
+const AGAIN_MS = RETRY_MS_MAX / 1.5;
 
 /** What every kind of fault needs to happen. */
 export interface FaultBench {
@@ -28,16 +28,21 @@ export interface FaultBench {
   remainingMs(): number;
 }
 
+/**
+ * The result of one attempt to inject a fault.
+ * - `true`: it happened.
+ * - `false`: it had an occasion and has not happened yet. The attempt is repeated.
+ * - `nothing`: it had no occasion, because no suitable node or file was there. The attempt is repeated.
+ * - An object: it is armed, and counts itself when it happens. `hadOccasion` reports whether its trigger has occurred.
+ */
+export type Injection = boolean | 'nothing' | { readonly hadOccasion: () => boolean };
+
 /** One kind: how often on average, and what it does. `inject` says whether it could. */
 export interface FaultKind {
   readonly name: string;
   /** 0 = never. */
   readonly everyMs: number;
-  /**
-   * False: not now, nobody is there to suffer it. `armed`: it happens with what a machine does next, and is counted then.
-   * `nothing`: the work has made nothing yet that it could break, and may never make any.
-   */
-  readonly inject: () => boolean | 'armed' | 'nothing';
+  readonly inject: () => Injection;
 }
 
 export class FaultInjector implements FaultBench {
@@ -47,9 +52,8 @@ export class FaultInjector implements FaultBench {
   readonly mix: FaultMix;
   readonly random: Prng;
   readonly #machines: MachineFaults;
-  readonly #switchedOn: string[] = [];
-  /** Kinds that found nothing to break. */
-  readonly #idle = new Set<string>();
+  /** The results of all attempts, for each kind that is switched on, until it has happened. */
+  readonly #attempts = new Map<string, Set<Injection>>();
   #stopped = false;
   #endsAt = 0;
 
@@ -87,9 +91,14 @@ export class FaultInjector implements FaultBench {
     this.#stopped = true;
   }
 
-  /** Kinds that are switched on and never happened, though there was something to break. */
+  /** Returns the kinds that are switched on and never happened, though they had an occasion or were never even tried. */
   neverFired(): string[] {
-    return this.#switchedOn.filter((kind) => this.figures[kind] === 0 && !this.#idle.has(kind));
+    const isMissed = (attempts: ReadonlySet<Injection>): boolean =>
+      attempts.size === 0 ||
+      [...attempts].some((one) => (typeof one === 'object' ? one.hadOccasion() : one === false));
+    return [...this.#attempts]
+      .filter(([kind, attempts]) => this.figures[kind] === 0 && isMissed(attempts))
+      .map(([kind]) => kind);
   }
 
   after(delayMs: number, action: () => void): void {
@@ -108,12 +117,13 @@ export class FaultInjector implements FaultBench {
 
   #repeat({ name, everyMs, inject }: FaultKind, windowMs: number): void {
     const random = this.random.fork(name);
-    this.#switchedOn.push(name);
+    const attempts = new Set<Injection>();
+    this.#attempts.set(name, attempts);
     this.figures[name] = 0;
     const next = (delayMs: number): void =>
       this.after(delayMs, () => {
         const done = inject();
-        if (done === 'nothing') this.#idle.add(name);
+        if (this.figures[name] === 0) attempts.add(done);
         if (done === false || done === 'nothing') return next(random.between(0.5, 1.5) * AGAIN_MS);
         if (done === true) this.count(name);
         next(random.exponential(everyMs));

@@ -1,6 +1,6 @@
 /** What happens to machines: they crash, stop for a while, sleep, are slow, and their clocks are wrong. */
 import type { CrashKind } from './cluster.ts';
-import type { FaultBench, FaultKind } from './injector.ts';
+import type { FaultBench, FaultKind, Injection } from './injector.ts';
 import type { SimNode } from './sim-node.ts';
 
 /** A crash that waits for a write in progress does not wait longer. */
@@ -47,7 +47,7 @@ export class MachineFaults {
   }
 
   /** Of a node that executes something: elsewhere nobody would notice. */
-  #loseSupervisor(): boolean | 'nothing' {
+  #loseSupervisor(): Injection {
     const { cluster, random } = this.#bench;
     const busy = cluster.up().filter(({ incarnation }) => incarnation?.executor.hasProcesses);
     if (busy.length === 0) return 'nothing';
@@ -63,10 +63,10 @@ export class MachineFaults {
     return true;
   }
 
-  #crash(): boolean {
+  #crash(): Injection {
     const { cluster, mix, random } = this.#bench;
     const alive = cluster.nodes.filter((node) => node.state !== 'down');
-    if (alive.length === 0) return false;
+    if (alive.length === 0) return 'nothing';
     const kind: CrashKind = random.chance(mix.powerLossRate) ? 'power' : 'process';
     if (!random.chance(mix.blackoutRate)) {
       this.#crashSoon(random.pick(alive), kind);
@@ -106,22 +106,22 @@ export class MachineFaults {
     });
   }
 
-  #pause(): boolean {
+  #pause(): Injection {
     return this.#stopFor(this.#bench.mix.pauseMeanMs, (node) =>
       this.#bench.cluster.pauseNode(node),
     );
   }
 
-  #suspend(): boolean {
+  #suspend(): Injection {
     return this.#stopFor(this.#bench.mix.suspendMeanMs, (node) =>
       this.#bench.cluster.suspendNode(node),
     );
   }
 
-  #stopFor(meanMs: number, stop: (node: SimNode) => void): boolean {
+  #stopFor(meanMs: number, stop: (node: SimNode) => void): Injection {
     const { cluster, random } = this.#bench;
     const up = cluster.up();
-    if (up.length === 0) return false;
+    if (up.length === 0) return 'nothing';
     const node = random.pick(up);
     const { boot } = node;
     stop(node);
@@ -132,10 +132,10 @@ export class MachineFaults {
   }
 
   /** A mounted folder, a device, a login: modules fail there at once. */
-  #lack(): boolean {
+  #lack(): Injection {
     const { cluster, mix, random } = this.#bench;
     const node = random.pick(cluster.nodes);
-    if (node.lacksSomething) return false;
+    if (node.lacksSomething) return 'nothing';
     node.lacksSomething = true;
     cluster.line(node.name, 'lacks something: modules fail there');
     this.#bench.after(random.exponential(mix.lackMeanMs), () => {
@@ -145,10 +145,10 @@ export class MachineFaults {
     return true;
   }
 
-  #slow(): boolean {
+  #slow(): Injection {
     const { cluster, mix, random } = this.#bench;
     const fast = cluster.up().filter(({ turnCostMs }) => turnCostMs === 0);
-    if (fast.length === 0) return false;
+    if (fast.length === 0) return 'nothing';
     const node = random.pick(fast);
     cluster.slowNode(node, mix.slowTurnMs * random.between(0.2, 1));
     this.#bench.after(random.exponential(mix.slowMeanMs), () => cluster.slowNode(node, 0));

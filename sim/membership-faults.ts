@@ -1,6 +1,6 @@
 /** Nodes that go in good order and come back, also with a new version, and nodes that come for the first time. */
 import { LEVEL } from '../src/core/cell/level.ts';
-import type { FaultBench, FaultKind } from './injector.ts';
+import type { FaultBench, FaultKind, Injection } from './injector.ts';
 
 /** Share of those that are told to go at once, without finishing what they execute. */
 const HURRIED = 0.3;
@@ -25,10 +25,10 @@ export class MembershipFaults {
     ];
   }
 
-  #leave(): boolean {
+  #leave(): Injection {
     const { cluster, mix, random } = this.#bench;
     const staying = cluster.up().filter(({ leaving }) => !leaving);
-    if (staying.length === 0) return false;
+    if (staying.length === 0) return 'nothing';
     const node = random.pick(staying);
     cluster.leaveNode(node, random.chance(HURRIED), () => {
       this.#bench.count('left');
@@ -40,12 +40,12 @@ export class MembershipFaults {
   }
 
   /** Counts as done once all have this version. */
-  #upgrade(): boolean {
+  #upgrade(): Injection {
     const { cluster, mix, random } = this.#bench;
     const old = cluster.nodes.filter(({ level, boot }) => level < LEVEL && boot > 0);
     if (old.length === 0) return true;
     const ready = old.filter(({ state, leaving }) => state === 'up' && !leaving);
-    if (ready.length === 0) return false;
+    if (ready.length === 0) return 'nothing';
     const node = random.pick(ready);
     const install = (): void => {
       cluster.line(node.name, 'gets this version');

@@ -58,6 +58,8 @@ export class SimNode implements NodeView {
   onDiskWrite: (() => void) | undefined;
   /** Asked before each operation of the disk. Lasts through restarts. */
   diskFault: ((operation: DiskOperation) => DiskFault | undefined) | undefined;
+  /** How many writes and syncs its disk has begun. */
+  readonly diskOperations = { write: 0, sync: 0 };
   /** Operations that stall are done by then, virtual ms. */
   diskStalledUntil = 0;
   /** What its disk says of its room; undefined = plenty. */

@@ -88,6 +88,27 @@ test('a kind that is very rare still happens once, early enough to matter', () =
   );
 });
 
+test('a fault is reported as missing only if it had an occasion', () => {
+  const cluster = steadyCluster({ seed: 'occasions' });
+  const mix = { ...NO_FAULTS, diskErrorEveryMs: 1e9, diskStallEveryMs: 1e9, diskStallMeanMs: 1 };
+  const missed = (): string[] => {
+    const injector = new FaultInjector(cluster, mix, cluster.random.fork('faults'));
+    injector.start(WINDOW_MS);
+    // The armed fault is taken away again, as a broken injector would do.
+    while (injector.remainingMs() > 0) {
+      cluster.kernel.run(cluster.kernel.now + 0.5);
+      for (const node of cluster.nodes) node.diskFault = undefined;
+    }
+    injector.stop();
+    return injector.neverFired();
+  };
+  assert.deepEqual(missed(), [], 'an idle cluster writes nothing');
+  busyWorkload(cluster);
+  assert.deepEqual(missed(), ['diskErrors']);
+  for (const node of cluster.nodes) cluster.crashNode(node, 'power');
+  assert.deepEqual(missed(), [], 'no node is up');
+});
+
 test('who has no files can lose none; where there is one, it is lost', () => {
   const none = under({ blobTakenEveryMs: 500, blobsWipedEveryMs: 500 });
   assert.deepEqual(
