@@ -1,3 +1,5 @@
+import { sizeText } from '../core/lib/size-text.ts';
+
 /**
  * One folder on one disk. Reading is synchronous since it happens only before a node joins; writing is by callback, so
  * that the simulator can run it in virtual time without touching the microtask queue. An error given to `done` is
@@ -45,6 +47,8 @@ export function storeInSteps(
 export interface DiskRoom {
   readonly free: number;
   readonly total: number;
+  /** How many more files it can hold, and how many in all. Missing if it has no such limit. */
+  readonly inodes?: { readonly free: number; readonly total: number } | undefined;
 }
 
 /**
@@ -58,10 +62,28 @@ export function isDiskFull(error: Error): boolean {
 
 /** Least free room, in bytes, with which a node takes modules. */
 export const DISK_SHORT_BYTES = 64 * 1024 * 1024;
+/** The fewest free inodes with which a node takes modules. */
+const DISK_SHORT_INODES = 1000;
 /** The same as a share of the whole disk, for small ones; the lower of the two counts. */
 export const DISK_SHORT_SHARE = 0.05;
 
-/** Whether a disk is as good as full: the next file may not fit, even if the one that just failed has been removed. */
-export function isDiskShort({ free, total }: DiskRoom): boolean {
-  return free < Math.min(DISK_SHORT_BYTES, total * DISK_SHORT_SHARE);
+/**
+ * Whether a disk is as good as full: the next file may not fit, even if the one that just failed has been removed.
+ * @param margin how many times the minimum has to be free.
+ */
+export function isDiskShort(room: DiskRoom, margin = 1): boolean {
+  const bytesMin = Math.min(DISK_SHORT_BYTES, room.total * DISK_SHORT_SHARE);
+  return room.free < margin * bytesMin || lacksInodes(room, margin);
+}
+
+/** Describes what a full disk has left, such as "3 MiB free" or "out of inodes: 4 free". */
+export function shortageText(room: DiskRoom): string {
+  return lacksInodes(room, 2)
+    ? `out of inodes: ${room.inodes?.free} free`
+    : `${sizeText(Math.max(0, room.free))} free`;
+}
+
+function lacksInodes({ inodes }: DiskRoom, margin: number): boolean {
+  if (inodes === undefined) return false;
+  return inodes.free < margin * Math.min(DISK_SHORT_INODES, inodes.total * DISK_SHORT_SHARE);
 }

@@ -3,13 +3,14 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { SimDisk } from '../../sim/disk.ts';
 import { Prng } from '../../sim/prng.ts';
+import type { DiskRoom } from '../../src/ports/disk.ts';
 import { RoomWatch } from '../../src/runtime/worker/room-watch.ts';
 import { FakeContext } from './fake-context.ts';
 
 const MIB = 1024 * 1024;
 
 class Fixture {
-  room = { free: 1000 * MIB, total: 10_000 * MIB };
+  room: DiskRoom = { free: 1000 * MIB, total: 10_000 * MIB };
   logWaits = false;
   readonly told: string[] = [];
   readonly fake = new FakeContext({
@@ -67,4 +68,16 @@ test('whoever has most on the disk ends when the log waits for room, one at a ti
   assert.match(fixture.said[0] ?? '', /its log waits for room/);
   fixture.logWaits = false;
   assert.deepEqual(fixture.with(0, 4000), []);
+});
+
+test('a disk that is out of inodes is full, until twice the minimum is free', () => {
+  const fixture = new Fixture();
+  const withInodes = (free: number): string[] => {
+    fixture.room = { ...fixture.room, inodes: { free, total: 1_000_000 } };
+    return fixture.with(1000 * MIB);
+  };
+  assert.deepEqual(withInodes(1000), []);
+  assert.deepEqual(withInodes(3), ['closed', 'free']);
+  assert.match(fixture.said.join(), /out of inodes: 3 free/);
+  assert.deepEqual([withInodes(1999), withInodes(2000)], [[], ['open']]);
 });

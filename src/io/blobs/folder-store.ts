@@ -25,6 +25,7 @@ import type { DiskRoom } from '../../ports/disk.ts';
 import { needsManifest } from '../../protocol/blob-manifest.ts';
 import { readCid } from '../../protocol/cid.ts';
 import { inParallel } from '../in-parallel.ts';
+import { diskRoomOf } from '../disk/disk-room.ts';
 import { FileHandles } from '../disk/file-handles.ts';
 import { writeWithHoles } from '../disk/holes.ts';
 import { codeOf, moveTo, readAt, syncFolder } from './folder-files.ts';
@@ -51,6 +52,8 @@ import {
 
 /** So much is digested in the time in which another thread would take it over. */
 const HASHED_HERE_BYTES_MAX = 32 * 1024;
+
+const DIRECTORIES = [WHOLE, MANIFESTS, PARTS, PINS, NEW];
 
 /** A file on its way to its place. */
 export interface NamedFile {
@@ -100,11 +103,36 @@ export class FolderBlobStore implements BlobStore {
   constructor(folder: string) {
     this.path = path.resolve(folder);
     fs.rmSync(path.join(this.path, NEW), { recursive: true, force: true });
-    for (const name of [WHOLE, MANIFESTS, PARTS, PINS, NEW])
+    for (const name of DIRECTORIES)
       fs.mkdirSync(path.join(this.path, name), { recursive: true, mode: 0o700 });
     this.#parts = new FileHandles(path.join(this.path, PARTS));
     this.#whole = new FileHandles(this.path, 'read');
     this.#small = new SmallBatches(path.join(this.path, WHOLE), path.join(this.path, NEW));
+  }
+
+  /** Recreates directories that were deleted while the node is running. The data directory itself is never recreated. */
+  ensureDirectories(): void {
+    if (DIRECTORIES.every((name) => fs.existsSync(this.fileOf(name)))) return;
+    // Open files would still be read and written, though they are gone.
+    this.#parts.close();
+    this.#whole.close();
+    for (const name of ['', ...DIRECTORIES]) {
+      try {
+        fs.mkdirSync(this.fileOf(name), { mode: 0o700 });
+      } catch {
+        // Either it exists, or the operation that needs it fails and reports why.
+      }
+    }
+    // The new directories have to survive a power loss, like the files that are put into them.
+    for (const folder of [this.path, path.dirname(this.path)])
+      syncFolder(folder).catch(() => undefined);
+  }
+
+  /** Returns the paths of all files that a stored blob consists of. */
+  filesOf(cid: Cid): string[] {
+    const names = [wholeFile(cid)];
+    if (readCid(cid)?.kind === 'manifest') names.push(manifestFile(cid));
+    return names.map((name) => this.fileOf(name));
   }
 
   list(): StoredBlob[] {
@@ -147,6 +175,7 @@ export class FolderBlobStore implements BlobStore {
   }
 
   writePart(cid: Cid, offset: number, bytes: Uint8Array, done: BlobDone): void {
+    this.ensureDirectories();
     const written: BlobDone = (error) => {
       if (error === undefined) this.#ahead.written(cid, bytes.byteLength);
       done(error);
@@ -182,6 +211,8 @@ export class FolderBlobStore implements BlobStore {
     this.#small.write(cid, bytes, (outcome) => {
       // It may have come back while it was removed.
       if (outcome === undefined || this.#removals.has(cid)) return alone();
+      // A directory was deleted; writing the blob alone recreates it.
+      if (typeof outcome === 'object' && outcome.code === 'ENOENT') return alone();
       this.#whole.forget(wholeFile(cid));
       if (typeof outcome === 'object')
         done(Object.assign(new Error(outcome.message), { code: outcome.code }));
@@ -242,6 +273,7 @@ export class FolderBlobStore implements BlobStore {
   }
 
   async #partsHere(): Promise<StoredPart[]> {
+    this.ensureDirectories();
     const parts: StoredPart[] = [];
     for (const name of await readdir(path.join(this.path, PARTS))) {
       const read = readCid(name);
@@ -258,6 +290,7 @@ export class FolderBlobStore implements BlobStore {
   }
 
   pin(cid: Cid, on: boolean, done: BlobDone): void {
+    this.ensureDirectories();
     const file = this.fileOf(pinFile(cid));
     const changed = on ? writeFile(file, '', { mode: 0o600 }) : rm(file, { force: true });
     changed.then(() => syncFolder(path.join(this.path, PINS))).then(() => done(), done);
@@ -265,9 +298,7 @@ export class FolderBlobStore implements BlobStore {
 
   room(done: BlobDone<DiskRoom>): void {
     fs.statfs(this.path, (error, disk) =>
-      error === null
-        ? done(undefined, { free: disk.bavail * disk.bsize, total: disk.blocks * disk.bsize })
-        : done(error),
+      error === null ? done(undefined, diskRoomOf(disk)) : done(error),
     );
   }
 
@@ -384,6 +415,7 @@ export class FolderBlobStore implements BlobStore {
   }
 
   async #place(files: readonly NamedFile[]): Promise<void> {
+    this.ensureDirectories();
     const manifests = files.filter(({ manifest }) => manifest !== undefined);
     for (const { cid, manifest } of manifests) {
       const temporary = this.temporary();
@@ -426,6 +458,7 @@ export class FolderBlobStore implements BlobStore {
 
   /** A name in `new` that nobody uses. */
   temporary(): string {
+    this.ensureDirectories();
     return path.join(this.path, NEW, String(this.#temporary++));
   }
 

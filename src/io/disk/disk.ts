@@ -2,6 +2,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { storeInSteps, type Disk, type DiskDone, type DiskRoom } from '../../ports/disk.ts';
+import { diskRoomOf } from './disk-room.ts';
 import { FileHandles } from './file-handles.ts';
 
 export class FolderDisk implements Disk {
@@ -40,12 +41,29 @@ export class FolderDisk implements Disk {
 
   /** fdatasync: it also makes the length durable, and skips the times. */
   sync(name: string, done: DiskDone): void {
-    this.#handles.use(name, false, done, (fd, end) => fs.fdatasync(fd, end));
+    this.#handles.use(name, false, done, (fd, end) =>
+      fs.fdatasync(fd, (error) => end(error ?? this.#deleted(name, fd))),
+    );
   }
 
   store(name: string, offset: number, bytes: Uint8Array, done: DiskDone): void {
     if (this.#synced === undefined) return storeInSteps(this, name, offset, bytes, done);
-    this.#synced.use(name, true, done, (fd, end) => writeAll(fd, bytes, 0, offset, end));
+    this.#synced.use(name, true, done, (fd, end) =>
+      writeAll(fd, bytes, 0, offset, (error) => end(error ?? this.#deleted(name, fd))),
+    );
+  }
+
+  /** Writes to a file that somebody has deleted succeed, but nothing of them survives the process. */
+  #deleted(name: string, fd: number): Error | null {
+    const file = this.#file(name);
+    try {
+      if (fs.fstatSync(fd).nlink > 0 || fs.existsSync(file)) return null;
+    } catch (error) {
+      return error as Error;
+    }
+    return new Error(
+      `${file} was deleted while the node was running. That directory holds the cluster's state, not text logs. Start the node again: it gets a new copy from the other nodes, if there are any`,
+    );
   }
 
   rename(from: string, to: string, done: DiskDone): void {
@@ -73,9 +91,7 @@ export class FolderDisk implements Disk {
 
   room(done: (error?: Error, room?: DiskRoom) => void): void {
     fs.statfs(this.path, (error, disk) =>
-      error === null
-        ? done(undefined, { free: disk.bavail * disk.bsize, total: disk.blocks * disk.bsize })
-        : done(error),
+      error === null ? done(undefined, diskRoomOf(disk)) : done(error),
     );
   }
 

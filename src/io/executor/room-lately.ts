@@ -5,8 +5,8 @@
 import { statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { performance } from 'node:perf_hooks';
-import { sizeText } from '../../core/lib/size-text.ts';
-import { isDiskShort } from '../../ports/disk.ts';
+import { isDiskShort, shortageText } from '../../ports/disk.ts';
+import { diskRoomOf } from '../disk/disk-room.ts';
 
 export class RoomLately {
   readonly #folders: readonly string[];
@@ -21,11 +21,10 @@ export class RoomLately {
   look(): void {
     for (const folder of this.#folders) {
       try {
-        const { bavail, blocks, bsize } = statfsSync(folder);
-        const room = { free: bavail * bsize, total: blocks * bsize };
+        const room = diskRoomOf(statfsSync(folder));
         if (!isDiskShort(room)) continue;
         this.#shortAt = performance.now();
-        this.#said = `the disk of ${folder} is full (${sizeText(room.free)} free)`;
+        this.#said = `the disk of ${folder} is full (${shortageText(room)})`;
         return;
       } catch {
         // It was removed, which others find out.

@@ -471,11 +471,16 @@ export class Blobs {
         `${cid} on this disk is not what it was: removed`,
         { cid },
       );
-      this.lost.add(cid);
-      this.remove(cid, () => {
-        tell(false);
-        if (now.pinned) this.#bringBack(cid);
-      });
+      this.discard(now, () => tell(false));
+    });
+  }
+
+  /** Stops holding a blob whose file is damaged or gone. A pinned one is fetched again. */
+  discard({ cid, pinned }: StoredBlob, done: () => void): void {
+    this.lost.add(cid);
+    this.remove(cid, () => {
+      done();
+      if (pinned) this.#bringBack(cid);
     });
   }
 

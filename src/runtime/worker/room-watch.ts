@@ -3,8 +3,7 @@
  * what nobody needs, and reports it. When not even the log finds room any more, the execution that
  * has most on the disk is handed back.
  */
-import { sizeText } from '../../core/lib/size-text.ts';
-import { isDiskShort, type DiskRoom } from '../../ports/disk.ts';
+import { isDiskShort, shortageText, type DiskRoom } from '../../ports/disk.ts';
 import type { NodeContext } from '../context.ts';
 
 /** Time between two looks. */
@@ -53,7 +52,7 @@ export class RoomWatch {
     const logWaits = this.#hooks.logWaits();
     // Twice as much room is needed to end the shortage, so that not every module that ends begins
     // it anew.
-    const short = logWaits || isDiskShort(this.#short ? { ...room, free: room.free / 2 } : room);
+    const short = logWaits || isDiskShort(room, this.#short ? 2 : 1);
     if (short) this.#say(room, logWaits);
     else this.#context.troubles.clear('disk-full');
     if (short !== this.#short) {
@@ -71,8 +70,8 @@ export class RoomWatch {
     this.#hooks.endLargest();
   }
 
-  #say({ free }: DiskRoom, logWaits: boolean): void {
-    const left = `its disk is full (${sizeText(Math.max(0, free))} free)`;
+  #say(room: DiskRoom, logWaits: boolean): void {
+    const left = `its disk is full (${shortageText(room)})`;
     this.#context.troubles.report(
       'disk-full',
       logWaits

@@ -29,6 +29,7 @@ import { isSkeinError } from '../../../src/errors.ts';
 import type { FolderBlobStore } from '../../../src/io/blobs/folder-store.ts';
 import { importFile, moveFilesIn } from '../../../src/io/blobs/import-file.ts';
 import { manifestFile, SEAL, wholeFile } from '../../../src/io/blobs/layout.ts';
+import { MissingFiles } from '../../../src/io/blobs/missing-files.ts';
 import { cidOf } from '../../../src/protocol/cid.ts';
 import { BLOB_CHUNK_BYTES } from '../../../src/protocol/limits.ts';
 import { testBlobs } from '../../support/node-blobs.ts';
@@ -64,6 +65,24 @@ for (const size of [0, 1, BLOB_CHUNK_BYTES, BLOB_CHUNK_BYTES + 1, 2 * BLOB_CHUNK
     assert.ok(bytes.equals(await contentOf(opened.content)));
     assert.equal(await node.verify(stored.cid), true);
     assert.deepEqual(readdirSync(join(path, 'new')), []);
+  });
+}
+
+for (const deleted of ['.', 'whole', 'manifests', 'parts', 'pins', 'new']) {
+  test(`blobs are stored after blobs/${deleted} was deleted, and lost ones are not held`, async (t) => {
+    const path = join(folder(t), 'blobs');
+    const { node, store, blobs } = testBlobs(path);
+    const put = (size: number) => node.put(pieces(randomBytes(size), 100_000));
+    const [small, large] = [await put(10), await put(BLOB_CHUNK_BYTES + 1)];
+    rmSync(join(path, deleted), { recursive: true });
+    const later = await put(BLOB_CHUNK_BYTES + 2);
+    await node.pin(later.cid, true);
+    const events: string[] = [];
+    await new MissingFiles(store, blobs, { notify: ({ event }) => events.push(event) }).check();
+    const kept = { '.': [], whole: [], manifests: [small] }[deleted] ?? [small, large];
+    const cids = (all: readonly { readonly cid: string }[]) => new Set(all.map(({ cid }) => cid));
+    assert.deepEqual(cids(node.list()), cids([...kept, later]));
+    assert.deepEqual(events, kept.length < 2 ? ['blobs-missing'] : []);
   });
 }
 

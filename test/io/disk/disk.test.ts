@@ -4,7 +4,9 @@ import os from 'node:os';
 import path from 'node:path';
 import test from 'node:test';
 import { FolderDisk } from '../../../src/io/disk/disk.ts';
+import { diskRoomOf } from '../../../src/io/disk/disk-room.ts';
 import { OPEN_FILES_MAX } from '../../../src/io/disk/file-handles.ts';
+import { isDiskShort } from '../../../src/ports/disk.ts';
 import { bytes, diskConformance, type DiskHarness } from '../../conformance/disk.ts';
 
 function create(): DiskHarness & { readonly disk: FolderDisk } {
@@ -109,4 +111,27 @@ test('a full or broken disk is reported to the caller', async () => {
   const error = await settle((done) => disk.writeAt('occupied', 0, bytes('x'), done));
   assert.equal((error as NodeJS.ErrnoException).code, 'EISDIR');
   dispose();
+});
+
+test('a write to a file that was deleted meanwhile is not reported as durable', async () => {
+  const { disk, settle, dispose } = create();
+  assert.equal(await settle((done) => disk.store('a', 0, bytes('x'), done)), undefined);
+  fs.rmSync(path.join(disk.path, 'a'));
+  const error = await settle((done) => disk.store('a', 1, bytes('y'), done));
+  assert.match(String(error), /was deleted while the node was running/);
+  dispose();
+});
+
+test('a file system that reports no inodes at all is not out of inodes', () => {
+  const stats = {
+    type: 0,
+    bsize: 4096,
+    frsize: 4096,
+    blocks: 1e6,
+    bfree: 1e6,
+    bavail: 1e6,
+    ffree: 0,
+  };
+  const short = [0, 1e6].map((files) => isDiskShort(diskRoomOf({ ...stats, files })));
+  assert.deepEqual(short, [false, true]);
 });
