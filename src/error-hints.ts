@@ -37,6 +37,8 @@ const hints: { readonly [code in ErrorCode]?: string } = {
     '`skein log check` shows what can be read of it; `skein log recover` makes its node start with that.',
   LOG_NEWER:
     'Start the version that wrote it, or a newer one, on this data directory; nothing in it was changed.',
+  NODE_CLONED:
+    'On the copy, move `node.key` and `log` out of the data directory and start it again: it joins as a new node. Runs that only the copy accepted stay in the moved `log`.',
   DATA_DIR_LOCKED: 'Stop that process, or use another --data-dir.',
 };
 

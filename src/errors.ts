@@ -37,6 +37,7 @@ export const errorCodes = {
   LOG_DAMAGED: 'The log on this disk is damaged: it does not vote any more, and is kept.',
   LOG_NEWER: 'The log was written by a newer version of Skein, and this one cannot read it.',
   DATA_DIR_LOCKED: 'Another process uses this data directory.',
+  NODE_CLONED: 'Another running node has the same node key: its data directory is a copy.',
   // Blobs
   BLOB_INVALID: 'This is not the name of a blob, or what came under a name is not what it names.',
   BLOB_NOT_FOUND: 'No node that can be reached has this blob.',

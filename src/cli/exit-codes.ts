@@ -49,6 +49,7 @@ const codeOf: { readonly [code in ErrorCode]?: ExitCode } = {
   REQUEST_KEY_USED: conflict,
   LIMIT_EXCEEDED: conflict,
   DATA_DIR_LOCKED: conflict,
+  NODE_CLONED: conflict,
   LOG_DAMAGED: conflict,
   LOG_NEWER: conflict,
   UNAUTHORISED: unauthorised,

@@ -30,6 +30,7 @@ import { FolderDisk } from './disk/disk.ts';
 import { cacheKeysWith } from './executor/cache-keys.ts';
 import { createExecutor, type ProcessExecutor } from './executor/executor.ts';
 import { FolderBlobStore } from './blobs/folder-store.ts';
+import { MISSING_FILES_EVERY_MS, MissingFiles } from './blobs/missing-files.ts';
 import { NodeBlobs } from './blobs/node-blobs.ts';
 import { shelfOf } from './blobs/shelf.ts';
 import { zstdCompressor } from './blobs/zstd.ts';
@@ -38,7 +39,7 @@ import { openLogFolder } from './log-folder/folders.ts';
 import { listenHttp, type HttpListener } from './http/listen.ts';
 import { loadClusterKey, type ClusterKey } from './key/cluster-key.ts';
 import { loadHttpToken } from './key/http-token.ts';
-import { loadNodeKey, type NodeKey } from './key/node-key.ts';
+import { clonedError, loadNodeKey, type NodeKey } from './key/node-key.ts';
 import { createLibp2pTransport, type Libp2pTransport } from './libp2p/transport.ts';
 import { compileTextWith } from './submissions/compile-text.ts';
 import { submissionPlace } from './submissions/place.ts';
@@ -106,9 +107,11 @@ async function assemble(
   const basis = await settle(options, extras, opened);
   const { key, dataDir, access, name } = basis;
   const { observer } = extras;
-  const ports = await openPorts(basis);
-  const { transport, blobStore } = ports;
   const exit = Promise.withResolvers<NodeExit>();
+  const ports = await openPorts(basis, (address) =>
+    exit.resolve({ code: 1, error: clonedError(dataDir.path, address) }),
+  );
+  const { transport, blobStore } = ports;
   const runtime = createRuntime(basis, ports, exit.resolve);
   opened.push(() => runtime.stop());
   const api = new RuntimeNodeApi(runtime);
@@ -143,13 +146,17 @@ async function assemble(
   // The first beacon tells it already.
   runtime.setLoad(loadAverage());
   runtime.start();
+  const missing = new MissingFiles(blobStore, runtime.blobs, observer);
   const parts: Parts = {
     runtime,
     ...ports,
     http,
     submissions,
     dataDir,
-    load: watchLoad(runtime, transport, dataDir.path),
+    timers: [
+      watchLoad(runtime, transport, dataDir.path),
+      setInterval(() => void missing.check(), MISSING_FILES_EVERY_MS).unref(),
+    ],
   };
   const closed = exit.promise.then(() => closeAll(parts));
   return {
@@ -235,17 +242,20 @@ async function settle(
   };
 }
 
-async function openPorts({
-  options,
-  extras: { observer, modules: registered = {} },
-  key,
-  dataDir,
-  identity: { privateKey, nodeId },
-  name,
-  clock,
-  slots,
-  opened,
-}: Basis): Promise<Ports> {
+async function openPorts(
+  {
+    options,
+    extras: { observer, modules: registered = {} },
+    key,
+    dataDir,
+    identity: { privateKey, nodeId },
+    name,
+    clock,
+    slots,
+    opened,
+  }: Basis,
+  onClone: (address: string) => void,
+): Promise<Ports> {
   const transport = await createLibp2pTransport({
     privateKey,
     psk: key.psk,
@@ -259,6 +269,7 @@ async function openPorts({
     bootstrap: options.bootstrap,
     mdns: options.mdns,
     announce: options.announce,
+    onClone,
     observer,
     clock,
   });
@@ -369,7 +380,7 @@ interface Parts {
   readonly http: HttpListener | undefined;
   readonly submissions: SubmissionThreads;
   readonly dataDir: DataDir;
-  readonly load: NodeJS.Timeout;
+  readonly timers: readonly NodeJS.Timeout[];
 }
 
 /** @param closed when the node has ended, for whatever reason: a stop asked for during or after that has nothing to add. */
@@ -398,7 +409,7 @@ function closeAll(parts: Parts): Promise<void> {
   let under = closing.get(parts);
   if (under === undefined) {
     under = (async () => {
-      clearInterval(parts.load);
+      for (const timer of parts.timers) clearInterval(timer);
       parts.submissions.close();
       await parts.http?.close();
       parts.runtime.stop();

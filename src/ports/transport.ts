@@ -54,7 +54,7 @@ export interface Transport {
   isConnected(peer: NodeId): boolean;
   /** The `LEVEL` that a connected peer understands, as its handshake says; 0 for all others. */
   levelOf(peer: NodeId): number;
-  /** Remembers where a peer was seen, and tries to connect, at ever longer intervals, until `forget`. */
+  /** Remembers where a peer was seen, and tries to connect, at ever longer intervals, until `forget`. Addresses of this node itself are only checked for a clone. */
   learn(peer: NodeId, addresses: readonly string[]): void;
   forget(peer: NodeId): void;
   /** Addresses on which others can reach this node, as multiaddrs. */

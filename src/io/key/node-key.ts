@@ -35,6 +35,15 @@ export async function loadNodeKey(dataDir: string): Promise<NodeKey> {
   return { privateKey, nodeId: nodeId(peerIdFromPrivateKey(privateKey).toString()) };
 }
 
+/** @param address where the other process with this key runs. */
+export function clonedError(dataDir: string, address: string): SkeinError {
+  return new SkeinError(
+    'NODE_CLONED',
+    `Another node, at ${address}, has the same identity as this one: the data directory ${dataDir} was copied, or the machine was cloned from a disk image. This node started later, so it has stopped`,
+    { path: dataDir, address },
+  );
+}
+
 async function createKey(path: string): Promise<PrivateKey> {
   const key = await generateKeyPair('Ed25519');
   const temporary = `${path}.new`;

@@ -113,3 +113,10 @@ export const MDNS_TEXT_BYTES_MAX = 1000;
 export const MDNS_CARDS_MAX = 32;
 /** Network cards that are tried for an address of one link, when nobody knows by which it is reached. */
 export const ZONES_TRIED_MAX = 8;
+
+/** How long a process with this node's own key has to send its boot ID. */
+export const CLONE_CHECK_MS = 2000;
+/** The time before an address at which this node was reported is checked for a clone again. */
+export const CLONE_PROBE_AGAIN_MS = 60_000;
+/** The most addresses that are checked for a clone within that time. */
+export const CLONE_PROBES_MAX = 64;

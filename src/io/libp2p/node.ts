@@ -21,6 +21,7 @@ import {
   type Listening,
 } from './addresses.ts';
 import { networkCards } from './cards.ts';
+import { withCloneCheck, type CloneCheckInit } from './clone-check.ts';
 import { gossipService } from './gossip.ts';
 import {
   CONNECTIONS_MAX,
@@ -79,6 +80,7 @@ export interface NodeInit {
   readonly version: string;
   readonly listen: ListenOptions;
   readonly announce: readonly string[];
+  readonly clones: CloneCheckInit;
   /** Set to see libp2p's own log. */
   readonly debug: Observer | undefined;
 }
@@ -115,6 +117,7 @@ export async function startLibp2p(
 async function createNode(init: NodeInit, listening: Listening): Promise<SkeinLibp2p> {
   const { hosts, port } = listening;
   const muxer = yamux({ streamOptions: { maxStreamWindowSize: STREAM_WINDOW_BYTES } });
+  const encrypter = noise({ crypto: noiseCipher });
   return await createLibp2p({
     start: false,
     privateKey: init.privateKey,
@@ -133,7 +136,10 @@ async function createNode(init: NodeInit, listening: Listening): Promise<SkeinLi
       }),
     ],
     connectionProtector: privateNetwork(init.psk),
-    connectionEncrypters: [noise({ crypto: noiseCipher })],
+    connectionEncrypters: [
+      (components: Parameters<typeof encrypter>[0]) =>
+        withCloneCheck(encrypter(components), components.peerId, init.clones),
+    ],
     streamMuxers: [() => withShortPath(cheapShortBuffers(muxer()))],
     connectionGater: { denyDialMultiaddr: () => false },
     connectionManager: {

@@ -23,6 +23,8 @@ import {
 } from './addresses.ts';
 import { Bootstrap } from './bootstrap.ts';
 import { networkCards, type Card } from './cards.ts';
+import { isLaterBoot, type CloneCheckInit } from './clone-check.ts';
+import { CloneProbe } from './clone-probe.ts';
 import { Connector, type DialResult } from './connect.ts';
 import { Dialer } from './dialer.ts';
 import { Discovery } from './discovery.ts';
@@ -62,6 +64,8 @@ export interface Libp2pTransportInit {
   readonly mdns: boolean;
   /** Multiaddrs to tell others instead of the detected ones. @default [] */
   readonly announce?: readonly string[];
+  /** Called when an older process with the same key answers at `address`: this one has to stop. */
+  readonly onClone?: (address: string) => void;
   readonly observer: Observer;
   readonly clock: Clock;
   /** libp2p's own log as debug notes. Costs much on every message. @default false */
@@ -87,6 +91,7 @@ export async function createLibp2pTransport(init: Libp2pTransportInit): Promise<
   const { node, listening } = await startLibp2p({
     ...init,
     announce,
+    clones: cloneCheck(init),
     debug: init.libp2pLog === true ? init.observer : undefined,
   });
   // Streams that come before `start` wait in their own buffers.
@@ -102,6 +107,25 @@ export async function createLibp2pTransport(init: Libp2pTransportInit): Promise<
     );
   }
   return new TransportOnLibp2p({ ...init, bootstrap, announce }, node, listening, gate.resolve);
+}
+
+/** Of two processes with one key the later one stops, and the earlier one logs a warning. */
+function cloneCheck({ bootId, clock, observer, onClone }: Libp2pTransportInit): CloneCheckInit {
+  const boot = { bootId, startedAt: Math.max(0, Math.round(clock.wall())) };
+  const notes = new Notes(observer, clock);
+  return {
+    boot,
+    found: (other, multiaddr) => {
+      const address = hostPort(multiaddr)?.host ?? multiaddr;
+      if (isLaterBoot(boot, other)) return onClone?.(address);
+      notes.warn(
+        'node-cloned',
+        address,
+        `The node at ${address} has the same identity as this one, because a data directory or a disk image was copied. It started later, so it stops. On the copy, move node.key and log out of the data directory and start it again`,
+        { address },
+      );
+    },
+  };
 }
 
 type InboundStream =
@@ -126,6 +150,7 @@ class TransportOnLibp2p implements Libp2pTransport {
   readonly #notes: Notes;
   readonly #connector: Connector;
   readonly #gossip: Gossip;
+  readonly #clones: CloneProbe;
   readonly #admit: (inbound: (channel: Channel, ...stream: InboundStream) => void) => void;
   #running: Running | undefined;
   #seeking = false;
@@ -150,6 +175,13 @@ class TransportOnLibp2p implements Libp2pTransport {
     this.#listening = listening;
     this.#notes = new Notes(init.observer, init.clock);
     this.#connector = new Connector(node, this.#notes);
+    // An outdated address of this node may belong to anybody by now, which is no reason for a warning.
+    const quiet = new Connector(node, new Notes({ notify: () => undefined }, init.clock));
+    this.#clones = new CloneProbe({
+      clock: init.clock,
+      isOwn: (address) => this.#isOwn(address),
+      dial: (address) => void quiet.dialAny(inZones([address], zonesToTry()), ''),
+    });
     this.#gossip = new Gossip(node.services.gossip, init.clusterName, this.#notes);
   }
 
@@ -230,7 +262,9 @@ class TransportOnLibp2p implements Libp2pTransport {
   }
 
   learn(peer: NodeId, addresses: readonly string[]): void {
-    if (this.#running !== undefined) this.#running.dialer.learn(peer, addresses, 'learned');
+    if (peer === this.self) {
+      if (this.#running !== undefined) this.#clones.reported(addresses);
+    } else if (this.#running !== undefined) this.#running.dialer.learn(peer, addresses, 'learned');
     else if (this.#stopped === undefined && this.#early.size < KNOWN_PEERS_MAX)
       this.#early.set(peer, addresses);
   }
@@ -361,7 +395,9 @@ class TransportOnLibp2p implements Libp2pTransport {
       connectedAt: (address) => dialer.knownAt(address, (peer) => table.hasLink(peer)),
       isConnected: (peer) => table.hasLink(peer),
       dial: async (address, peer) => {
-        const result = await this.#connector.dialAny(inZones([address], zonesToTry()), peer);
+        // libp2p would not dial this node's own ID, though a clone may be at that address.
+        const expected = peer === this.self ? '' : peer;
+        const result = await this.#connector.dialAny(inZones([address], zonesToTry()), expected);
         return 'failure' in result
           ? result
           : { peer: nodeId(result.connection.remotePeer.toString()) };
@@ -374,7 +410,10 @@ class TransportOnLibp2p implements Libp2pTransport {
           clock,
           notes,
           addresses: (card, family) => this.#addressesBehind(card, family),
-          found: (peer, addresses) => dialer.learn(peer, addresses, 'seen'),
+          found: (peer, addresses) =>
+            peer === this.self
+              ? this.#clones.reported(addresses)
+              : dialer.learn(peer, addresses, 'seen'),
           components: this.#node.services.parts,
         })
       : undefined;
@@ -391,6 +430,13 @@ class TransportOnLibp2p implements Libp2pTransport {
     const known = await this.#node.peerStore.get(peerIdFromString(peer)).catch(() => undefined);
     const agent = new TextDecoder().decode(known?.metadata.get('AgentVersion'));
     return spokenBy(known?.protocols ?? [], agent);
+  }
+
+  #isOwn(address: string): boolean {
+    const place = hostPort(withoutZone(address));
+    const hosts = networkCards().flatMap(({ ip4, ip6 }) => [...ip4, ...ip6]);
+    const isListening = place?.port === this.port && hosts.includes(place.host);
+    return isListening || this.addresses().includes(`${address}/p2p/${this.self}`);
   }
 
   #order(peer: NodeId, addresses: readonly string[]): string[] {

@@ -166,10 +166,9 @@ export class CellFinder {
   contacts(contacts: readonly Contact[]): void {
     this.#leaderSeenAt = this.#context.now();
     this.#transit.contacts(this.#cell, contacts);
-    for (const { node, addresses } of contacts) {
-      if (node !== this.#context.self && addresses.length > 0)
-        this.#context.ports.transport.learn(node, addresses);
-    }
+    // This node's own entry is included: an address that is not its own may be that of a clone.
+    for (const { node, addresses } of contacts)
+      if (addresses.length > 0) this.#context.ports.transport.learn(node, addresses);
   }
 
   followLeader(): void {

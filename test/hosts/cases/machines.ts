@@ -156,7 +156,7 @@ const copiedLog: HostCase = {
 
 const copiedKey: HostCase = {
   name: 'copied-key',
-  what: 'the whole data directory of a voter is copied to another host and started beside it: the others go on, nothing is lost, it is said',
+  what: 'the whole data directory of a voter is copied to another host and started beside it: the others go on, nothing is lost, the copy stops',
   hosts: 4,
   size: 3,
   long: true,
@@ -172,12 +172,10 @@ const copiedKey: HostCase = {
     const twin = await cluster.launch('n3');
     for (let round = 0; round < 4; round += 1)
       await works(world, round % 2 === 0 ? leader : other!);
-    const told = await until(
-      'it is said',
-      () => leader.event('node-twice') ?? other!.event('node-twice'),
-    );
-    for (const node of [original!, twin])
-      assert.ok(String(told.msg).includes(world.home(node).address), String(told.msg));
+    await until('the copy stops', () => twin.ended);
+    assert.match(twin.errors, /NODE_CLONED/);
+    assert.ok(twin.errors.includes(world.home(original!).address), twin.errors);
+    assert.ok(original!.alive);
     await cluster.kill(twin);
     await cluster.ready();
     await works(world, original!);

@@ -108,6 +108,7 @@ test('a connection that is pinged several times at once answers each time: libp2
       version: '0.0.0',
       listen: { hosts: ['127.0.0.1'], port: 0, fixed: true },
       announce: [],
+      clones: { boot: { bootId: 'boot', startedAt: 0 }, found: () => undefined },
       debug: undefined,
     });
     t.after(() => node.stop());

@@ -1,0 +1,73 @@
+/**
+ * Tells a node's own process from a clone, which is another process with the same node key. libp2p rejects both as "self"
+ * right after the handshake, so the two ends first exchange their boot IDs over the encrypted connection. Addresses cannot
+ * decide this: a node may reach itself through a proxy or a forwarded port.
+ */
+import type {
+  ConnectionEncrypter,
+  MessageStream,
+  PeerId,
+  SecuredConnection,
+} from '@libp2p/interface';
+import { CLONE_CHECK_MS, HELLO_BYTES_MAX } from './limits.ts';
+
+/** Identifies one process. */
+export interface Boot {
+  readonly bootId: string;
+  /** When the process started, in ms since 1970. */
+  readonly startedAt: number;
+}
+
+export interface CloneCheckInit {
+  readonly boot: Boot;
+  /** @param address the other end of the connection, as a multiaddr. */
+  readonly found: (other: Boot, address: string) => void;
+}
+
+/** The message of the error with which a connection to a clone fails. libp2p passes on nothing else of it. */
+export const CLONE_ERROR = 'NODE_CLONED';
+
+/** Reports whether `own` has to stop. Both processes compare the same values, so exactly one of them does. */
+export function isLaterBoot(own: Boot, other: Boot): boolean {
+  return own.startedAt === other.startedAt
+    ? own.bootId > other.bootId
+    : own.startedAt > other.startedAt;
+}
+
+export function withCloneCheck<Encrypter extends ConnectionEncrypter>(
+  encrypter: Encrypter,
+  self: PeerId,
+  { boot, found }: CloneCheckInit,
+): Encrypter {
+  for (const method of ['secureInbound', 'secureOutbound'] as const) {
+    const secure = encrypter[method].bind(encrypter);
+    encrypter[method] = async (stream, options): Promise<SecuredConnection> => {
+      const secured = await secure(stream, options);
+      if (!secured.remotePeer.equals(self)) return secured;
+      const other = await exchange(secured.connection, boot);
+      if (other === undefined || other.bootId === boot.bootId) return secured;
+      found(other, 'remoteAddr' in stream ? String(stream.remoteAddr) : 'an unknown address');
+      throw new Error(CLONE_ERROR);
+    };
+  }
+  return encrypter;
+}
+
+/** @returns undefined if the other end does not answer, as versions without this check do. */
+async function exchange(stream: MessageStream, own: Boot): Promise<Boot | undefined> {
+  const timer = setTimeout(() => stream.abort(new Error('no boot ID in time')), CLONE_CHECK_MS);
+  try {
+    stream.send(Buffer.from(`${own.bootId} ${own.startedAt}\n`));
+    let text = '';
+    for await (const chunk of stream) {
+      text += Buffer.from(chunk.subarray()).toString();
+      if (text.includes('\n') || text.length > HELLO_BYTES_MAX) break;
+    }
+    const [, bootId, startedAt] = /^(\S+) (\d+)[ \n]/.exec(text) ?? [];
+    return bootId === undefined ? undefined : { bootId, startedAt: Number(startedAt) };
+  } catch {
+    return undefined;
+  } finally {
+    clearTimeout(timer);
+  }
+}
