@@ -93,7 +93,7 @@ test('a fault is reported as missing only if it had an occasion', () => {
   const mix = { ...NO_FAULTS, diskErrorEveryMs: 1e9, diskStallEveryMs: 1e9, diskStallMeanMs: 1 };
   const missed = (): string[] => {
     const injector = new FaultInjector(cluster, mix, cluster.random.fork('faults'));
-    injector.start(WINDOW_MS);
+    injector.start(500);
     // The armed fault is taken away again, as a broken injector would do.
     while (injector.remainingMs() > 0) {
       cluster.kernel.run(cluster.kernel.now + 0.5);
