@@ -13,6 +13,8 @@ import type { NodeContext } from './context.ts';
 export const SLICE_BYTES = 64 * 1024;
 /** The next message is queued while less than this is waiting for the peer. */
 const WINDOW_BYTES = 2 * SLICE_BYTES;
+/** The window grows to this while the link empties it between two turns, so that a busy node still fills a fast link. */
+const WINDOW_BYTES_MAX = 8 * SLICE_BYTES;
 /** Transfers of several messages that share a link at a time. The receiver holds an incomplete payload for each. */
 const INTERLEAVED_MAX = 4;
 /** Bounds of the interval at which a full window is checked. It doubles while the link accepts nothing. */
@@ -62,6 +64,7 @@ interface Link {
   interleaved: number;
   progressAt: number;
   pollMs: number;
+  windowBytes: number;
   timer: Timer | undefined;
   isPumping: boolean;
   isClosed: boolean;
@@ -147,6 +150,7 @@ export class PacedSender {
       interleaved: 0,
       progressAt: 0,
       pollMs: POLL_MS_MIN,
+      windowBytes: WINDOW_BYTES,
       timer: undefined,
       isPumping: false,
       isClosed: false,
@@ -159,21 +163,28 @@ export class PacedSender {
     if (link.isPumping) return;
     link.isPumping = true;
     let next = nextOf(link);
-    for (; next !== undefined && this.#hasCapacity(to); next = nextOf(link))
+    for (; next !== undefined && this.#hasCapacity(to, link); next = nextOf(link))
       this.#sendNext(to, link, next);
     link.isPumping = false;
-    if (next === undefined) return;
+    if (next === undefined) {
+      link.windowBytes = WINDOW_BYTES;
+      return;
+    }
     link.timer = this.#context.after(link.pollMs, () => {
       link.timer = undefined;
+      const isFast =
+        link.pollMs === POLL_MS_MIN && this.#context.ports.transport.queued(to, 'work') === 0;
+      link.windowBytes = isFast ? Math.min(WINDOW_BYTES_MAX, 2 * link.windowBytes) : WINDOW_BYTES;
       link.pollMs = Math.min(POLL_MS_MAX, 2 * link.pollMs);
       this.#pump(to, link);
     });
   }
 
-  #hasCapacity(to: NodeId): boolean {
+  #hasCapacity(to: NodeId, link: Link): boolean {
     const { ports, init } = this.#context;
     return (
-      ports.transport.queued(to, 'work') < WINDOW_BYTES || mutant(init, 'no-back-pressure') === true
+      ports.transport.queued(to, 'work') < link.windowBytes ||
+      mutant(init, 'no-back-pressure') === true
     );
   }
 

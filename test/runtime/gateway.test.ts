@@ -27,6 +27,7 @@ class Fixture {
   readonly fake = new FakeContext();
   node: NodeId | '' = one;
   stalled = false;
+  hint = noHint;
   leader: Leader | undefined;
   answer: Json | SkeinError | undefined;
   /** Of the state that answers come from. */
@@ -40,7 +41,7 @@ class Fixture {
     this.gateway = new Gateway(this.fake.context, {
       leader: () => this.leader,
       target: () => ({ cell: cellName, node: this.node }),
-      hint: () => noHint,
+      hint: () => this.hint,
       hinted: (hint) => (this.node = hint.node === '' ? this.node : hint.node),
       stalled: () => this.stalled,
       answer: (_query, _argument, _strong, done) =>
@@ -80,9 +81,8 @@ class Fixture {
     seconds: number,
   ): Extract<WorkMessage, { type: T }>[] {
     return Array.from({ length: seconds }, () => {
-      const taken = this.take(type).map(({ message }) => message);
       this.fake.pass(1000);
-      return taken;
+      return this.take(type).map(({ message }) => message);
     }).flat();
   }
 
@@ -172,7 +172,7 @@ test('a large write restarts on a new connection, stops when refused, and fails 
   fixture.submitLarge(100);
   fixture.take('forward');
   fixture.fake.context.paced.peerDown(one);
-  const sent = fixture.overSlowLink('forward', 2);
+  const sent = fixture.overSlowLink('forward', 1);
   assert.deepEqual(
     sent.map(({ part }) => part),
     [0, 1],
@@ -183,6 +183,47 @@ test('a large write restarts on a new connection, stops when refused, and fails 
   fixture.submitLarge(100);
   fixture.fake.pass(31_000);
   assert.deepEqual(fixture.done, ['REQUEST_KEY_USED', 'NO_LEADER']);
+});
+
+test('a large merge chunk survives a re-election of its receiver, and is imported once', () => {
+  const fixture = new Fixture();
+  const appended: ((reply: Reply | undefined) => void)[] = [];
+  const leader = {
+    stamp: () => 1,
+    level: LEVEL,
+    command: (_list: unknown, done: (typeof appended)[number]) => void appended.push(done),
+  } as unknown as Leader;
+  const send = (key: string): void => {
+    const request = { type: 'adopt', cell: cellName, key } as const;
+    const bytes = new Uint8Array(600_000);
+    for (const part of [0, 1])
+      fixture.gateway.desk.forwarded(one, {
+        type: 'forward',
+        id: 1,
+        cell: cellName,
+        request,
+        part,
+        parts: 2,
+        bytes,
+      });
+  };
+  const replies = (): unknown[] => fixture.take('forwardReply').map(({ message }) => message.reply);
+  fixture.hint = { ...noHint, cell: cellName };
+  fixture.leader = leader;
+  send('7@20');
+  fixture.leader = undefined;
+  appended.shift()!(undefined);
+  fixture.fake.pass(2000);
+  fixture.leader = leader;
+  fixture.fake.pass(100);
+  appended.shift()!({ type: 'ok' });
+  send('7@20');
+  assert.deepEqual([replies(), appended], [[{ type: 'ok' }, { type: 'ok' }], []]);
+  send('7@21');
+  fixture.hint = { ...fixture.hint, node: two };
+  appended.shift()!(undefined);
+  fixture.fake.pass(100);
+  assert.deepEqual(replies(), [null], 'another node leads');
 });
 
 test('a small write overtakes large ones, of which four share the link', () => {

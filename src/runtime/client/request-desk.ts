@@ -1,6 +1,7 @@
 /** Takes the requests of clients that other nodes send to this one: the leader records writes, every member answers reads. */
 import type { LogIndex, NodeId } from '../../core/lib/ids.ts';
 import { TABLES_LEVEL } from '../../core/cell/level.ts';
+import { ok } from '../../core/cell/reply.ts';
 import type { Command, Json, Reply } from '../../core/cell/types.ts';
 import { jsonPieces } from '../../core/lib/json-pieces.ts';
 import type { Slice } from '../../core/lib/slice.ts';
@@ -11,6 +12,7 @@ import type { Leader } from '../leader/leader.ts';
 import { SLICE_BYTES } from '../paced-sender.ts';
 import { inTurns } from '../turns.ts';
 import { asksFor, keyUsed, replyAt } from './key-used.ts';
+import { LargeRequests } from './large-requests.ts';
 import { PartQueue } from './part-queue.ts';
 import { commandsOf } from './request-commands.ts';
 import { RequestIntake } from './request-intake.ts';
@@ -40,6 +42,7 @@ export class RequestDesk {
   readonly #context: NodeContext;
   readonly #hooks: DeskHooks;
   readonly #intake: RequestIntake;
+  readonly #large: LargeRequests;
   /** Submissions do not wait for a merge. */
   readonly #submits = new PartQueue();
   readonly #merges = new PartQueue();
@@ -50,11 +53,15 @@ export class RequestDesk {
     this.#context = context;
     this.#hooks = hooks;
     this.#intake = new RequestIntake(context);
+    this.#large = new LargeRequests(context, hooks);
   }
 
   /** Takes a part of a write that another node forwards; the last part has it recorded. */
   forwarded(from: NodeId, message: Extract<WorkMessage, { type: 'forward' }>): void {
-    const taken = this.#intake.add(from, message, this.#hooks.leader()?.level);
+    if (this.#large.isImported(message) && message.part > 0) return;
+    const taken = this.#large.isImported(message)
+      ? ok
+      : this.#intake.add(from, message, this.#hooks.leader()?.level);
     if (taken === undefined) return;
     const { ports, level } = this.#context;
     const isNewer = ports.transport.levelOf(from) > level;
@@ -66,9 +73,14 @@ export class RequestDesk {
         hint: this.#hooks.hint(),
       });
     };
+    if (!(taken instanceof Uint8Array)) return answer(taken);
     const request = withWriteId(message.request, `${from.slice(-16)} ${message.id}`);
-    if (taken instanceof Uint8Array) this.perform(request, taken, isNewer, answer);
-    else answer(taken);
+    this.#large.perform(
+      message,
+      taken.length,
+      (done) => this.perform(request, taken, isNewer, done),
+      answer,
+    );
   }
 
   /**

@@ -7,31 +7,29 @@ import { hasRivals } from '../../core/cell/abroad.ts';
 import { specOf } from '../../core/cell/accessors.ts';
 import {
   householdPlain,
-  runParcel,
   senderOf,
   tablesParcel,
   type Household,
   type Sender,
 } from '../../core/cell/adopt.ts';
-import { homeOf, homesOf } from '../../core/cell/kin.ts';
+import { homeOf } from '../../core/cell/kin.ts';
 import { TABLES_LEVEL } from '../../core/cell/level.ts';
 import { isExclusive } from '../../core/cell/policy.ts';
-import { sectionOf } from '../../core/cell/snapshot.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../core/cell/state.ts';
 import type { Command, Reply } from '../../core/cell/types.ts';
 import type { CellId, LogIndex, NodeId, RunNumber } from '../../core/lib/ids.ts';
 import { nodeOfMember } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
-import { encodePlain, encodePlainInSlices } from '../../protocol/plain-codec.ts';
+import { encodePlain } from '../../protocol/plain-codec.ts';
 import type { CellSighting } from '../../protocol/messages.ts';
 import { chunkRefusal } from '../client/request-intake.ts';
 import type { NodeContext } from '../context.ts';
 import { run, wait, type Flow } from '../flow.ts';
 import type { Leader } from '../leader/leader.ts';
 import type { Replica } from '../member/replica.ts';
-import { inTurns } from '../turns.ts';
 import type { Envoy } from './envoy.ts';
 import { AGAIN_MS, MergeAttempts } from './merge-attempts.ts';
+import { encodeRunChunk, type RunChunk } from './run-chunk.ts';
 
 /** Level of the first versions that can take in another cell. */
 export const MOVING_LEVEL = 3;
@@ -210,11 +208,10 @@ export class Mover {
       let isEncoding = false;
       const send = (
         { number, shortId }: RunRecord,
-        revision: LogIndex,
-        parcel: Uint8Array,
+        { key, revision, bytes: parcel }: RunChunk,
       ): void => {
         bytesUnderWay += parcel.length;
-        this.#ask(replica.cell, to, String(number), `run ${shortId}`, parcel, (isTaken) => {
+        this.#ask(replica.cell, to, key, `run ${shortId}`, parcel, (isTaken) => {
           underWay -= 1;
           bytesUnderWay -= parcel.length;
           if (isTaken) {
@@ -234,20 +231,13 @@ export class Mover {
         if (isEncoding || underWay >= UNDER_WAY_MAX || bytesUnderWay >= UNDER_WAY_BYTES) return;
         const record = waiting.shift();
         if (record === undefined) return;
-        const { number, revision } = record;
-        const plain = runParcel(sender(replica), homesOf(state, number), sectionOf(record).plain());
         underWay += 1;
         isEncoding = true;
-        // Encoding a large run in one turn would cost this node its leadership.
-        inTurns(
-          this.#context,
-          (slice) => encodePlainInSlices(plain, slice, 1),
-          (parcel) => {
-            isEncoding = false;
-            if (!failed) send(record, revision, parcel);
-            next();
-          },
-        );
+        encodeRunChunk(this.#context, replica, record, (chunk) => {
+          isEncoding = false;
+          if (!failed && replica.leads) send(record, chunk);
+          next();
+        });
       };
       next();
     });

@@ -25,7 +25,7 @@ import { commandAtLevel } from '../../protocol/bare-files.ts';
 import { commandType, decodeCommand, encodeCommand } from '../../protocol/command-codec.ts';
 import { ENTRY_DATA_BYTES_MAX } from '../../protocol/limits.ts';
 import { AckGate } from './ack-gate.ts';
-import { Applier } from './applier.ts';
+import { Applier, type Between } from './applier.ts';
 import type { NodeContext } from '../context.ts';
 import { CommitMark } from './commit-mark.ts';
 import { LogClock } from './log-clock.ts';
@@ -340,6 +340,11 @@ export class Replica {
     const id = this.#reads.add(done);
     this.#context.init.probe?.readAsked?.(this.#context.self, this.cell, id);
     this.#step({ type: 'readIndex', now: this.#context.now(), id });
+  }
+
+  /** Reads the state over several turns, during which no entry is applied. */
+  betweenEntries(work: Between): void {
+    this.#applier.between(work);
   }
 
   /** Snapshot of the state as applied now or a little later: what a follower that fell behind gets. Not called back after a stop. */

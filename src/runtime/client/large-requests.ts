@@ -1,0 +1,78 @@
+/**
+ * Keeps a large forwarded request from crossing the network twice. Handling one can block the leader for long enough to cost
+ * it its leadership or its connection, and a second transfer would do the same again.
+ */
+import type { Reply } from '../../core/cell/types.ts';
+import type { LeaderHint, WorkMessage } from '../../protocol/messages.ts';
+import type { NodeContext } from '../context.ts';
+
+type Forward = Extract<WorkMessage, { type: 'forward' }>;
+type Done = (reply: Reply | undefined) => void;
+
+/** Smaller requests are cheap to send again. */
+export const LARGE_REQUEST_BYTES = 2 ** 20;
+/** How long and how often a request waits for this node to be elected again. */
+const ELECTION_MS_MAX = 10_000;
+const ELECTION_POLL_MS = 100;
+const ELECTIONS_MAX = 3;
+/** Imported chunks that are remembered. */
+const IMPORTED_MAX = 64;
+
+/** The key of a large merge chunk. It names the revision, so that equal keys mean equal runs. */
+export function revisionKey(run: number, revision: number): string {
+  return `${run}@${revision}`;
+}
+
+export interface LargeRequestHooks {
+  leader(): object | undefined;
+  hint(): LeaderHint;
+}
+
+export class LargeRequests {
+  readonly #context: NodeContext;
+  readonly #hooks: LargeRequestHooks;
+  readonly #imported = new Set<string>();
+
+  constructor(context: NodeContext, hooks: LargeRequestHooks) {
+    this.#context = context;
+    this.#hooks = hooks;
+  }
+
+  /** Whether this node has seen this very revision of a run committed. */
+  isImported(message: Forward): boolean {
+    return this.#imported.has(nameOf(message) ?? '');
+  }
+
+  /** Calls `perform`, and again if this node loses its leadership and regains it at once. */
+  perform(message: Forward, bytes: number, perform: (done: Done) => void, done: Done): void {
+    if (bytes < LARGE_REQUEST_BYTES) return perform(done);
+    let elections = 0;
+    const answered: Done = (reply) => {
+      if (reply?.type === 'ok') this.#remember(message);
+      if (reply !== undefined || elections === ELECTIONS_MAX) return done(reply);
+      elections += 1;
+      awaitElection(this.#context.now() + ELECTION_MS_MAX);
+    };
+    const awaitElection = (deadline: number): void =>
+      void this.#context.after(ELECTION_POLL_MS, () => {
+        const { cell, node } = this.#hooks.hint();
+        const isElsewhere = cell !== message.cell || (node !== '' && node !== this.#context.self);
+        if (isElsewhere || this.#context.now() >= deadline) done(undefined);
+        else if (this.#hooks.leader() === undefined) awaitElection(deadline);
+        else perform(answered);
+      });
+    perform(answered);
+  }
+
+  #remember(message: Forward): void {
+    const name = nameOf(message);
+    if (name !== undefined) this.#imported.add(name);
+    const [oldest = ''] = this.#imported;
+    if (this.#imported.size > IMPORTED_MAX) this.#imported.delete(oldest);
+  }
+}
+
+function nameOf({ cell, request }: Forward): string | undefined {
+  const hasRevision = request.type === 'adopt' && request.key.includes('@');
+  return hasRevision ? `${cell} ${request.cell} ${request.key}` : undefined;
+}

@@ -1,0 +1,49 @@
+/** Encodes a run as a merge chunk. A large run takes many turns, because one long turn would cost this node its leadership. */
+import { runParcel, senderOf } from '../../core/cell/adopt.ts';
+import { homesOf } from '../../core/cell/kin.ts';
+import { sectionOf } from '../../core/cell/snapshot.ts';
+import type { RunRecord } from '../../core/cell/state.ts';
+import type { LogIndex } from '../../core/lib/ids.ts';
+import type { Plain } from '../../core/lib/plain.ts';
+import { encodePlainInSlices } from '../../protocol/plain-codec.ts';
+import { LARGE_REQUEST_BYTES, revisionKey } from '../client/large-requests.ts';
+import type { NodeContext } from '../context.ts';
+import type { Replica } from '../member/replica.ts';
+import { inTurns } from '../turns.ts';
+
+/** A run with more modules is read in slices, while no log entry is applied. */
+const MODULES_AT_ONCE_MAX = 1000;
+
+export interface RunChunk {
+  readonly key: string;
+  /** The revision of the run that the bytes hold. */
+  readonly revision: LogIndex;
+  readonly bytes: Uint8Array;
+}
+
+/** @param done is called before this returns if the run is small, and never if the replica stops first. */
+export function encodeRunChunk(
+  context: NodeContext,
+  replica: Replica,
+  run: RunRecord,
+  done: (chunk: RunChunk) => void,
+): void {
+  const encode = (section: Plain): void => {
+    const { number, revision } = run;
+    const { state } = replica;
+    const sender = senderOf(state, Math.floor(replica.stamp()));
+    const plain = runParcel(sender, homesOf(state, number), section);
+    inTurns(
+      context,
+      (slice) => encodePlainInSlices(plain, slice, 1),
+      (bytes) => {
+        const isLarge = bytes.length >= LARGE_REQUEST_BYTES;
+        done({ key: isLarge ? revisionKey(number, revision) : String(number), revision, bytes });
+      },
+    );
+  };
+  if (run.modules.length <= MODULES_AT_ONCE_MAX) return encode(sectionOf(run).plain());
+  replica.betweenEntries(function* (_state, _index, slice) {
+    encode(yield* sectionOf(run).plainInSlices(slice));
+  });
+}
