@@ -3,6 +3,7 @@ import type { CellId, NodeId } from '../../core/lib/ids.ts';
 import type { Reply } from '../../core/cell/types.ts';
 import type { CellSighting, ClientRequest, WorkMessage } from '../../protocol/messages.ts';
 import { forward } from '../client/forward.ts';
+import { LARGE_REQUEST_BYTES } from '../client/large-requests.ts';
 import type { NodeContext } from '../context.ts';
 import { SLICE_BYTES, slowLinkMs, type Transfer } from '../paced-sender.ts';
 
@@ -106,6 +107,10 @@ export class Envoy {
       errand.until = isSent ? now + ATTEMPT_MS + 2 * this.#underWayMs(cell) : 0;
     }
     this.#context.after(errand.node === '' ? RETRY_MS : ATTEMPT_MS, () => this.#try(id));
+  }
+
+  hasLargeRequest(): boolean {
+    return [...this.#errands.values()].some(({ bytes }) => bytes.length >= LARGE_REQUEST_BYTES);
   }
 
   /** The bytes of all pending requests that have not been sent yet. */

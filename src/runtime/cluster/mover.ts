@@ -45,7 +45,7 @@ export interface MoverHooks {
   replica(): Replica | undefined;
   leaderOf(cell: CellId): CellSighting | undefined;
   votersOf(cell: CellId): NodeId[];
-  readonly envoy: Pick<Envoy, 'ask' | 'bytesLeft'>;
+  readonly envoy: Pick<Envoy, 'ask' | 'bytesLeft' | 'hasLargeRequest'>;
 }
 
 export class Mover {
@@ -78,6 +78,9 @@ export class Mover {
       ? transport.levelOf(senior.leader)
       : undefined;
     if (!this.#attempts.isDue(replica.cell, senior)) return;
+    // A large run that this node began to send in an earlier term still counts when it arrives.
+    const { envoy } = this.#hooks;
+    if (envoy.hasLargeRequest()) return this.#attempts.watch(envoy.bytesLeft());
     if (level === undefined) return this.#attempts.unconnected();
     if (Math.min(state.level, level) < MOVING_LEVEL)
       return this.#attempts.tooOld(level < MOVING_LEVEL);
@@ -206,6 +209,8 @@ export class Mover {
       let bytesUnderWay = 0;
       let failed = false;
       let isEncoding = false;
+      const leader = this.#leader;
+      const leads = (): boolean => this.#hooks.leader() === leader;
       const send = (
         { number, shortId }: RunRecord,
         { key, revision, bytes: parcel }: RunChunk,
@@ -224,7 +229,7 @@ export class Mover {
       };
       const next = (): void => {
         if (failed) return;
-        failed = !replica.leads;
+        failed = !leads();
         if (failed) return done(false);
         this.#attempts.counted(underWay + waiting.length);
         if (underWay === 0 && waiting.length === 0) return done(true);
@@ -235,7 +240,7 @@ export class Mover {
         isEncoding = true;
         encodeRunChunk(this.#context, replica, record, (chunk) => {
           isEncoding = false;
-          if (!failed && replica.leads) send(record, chunk);
+          if (!failed && leads()) send(record, chunk);
           next();
         });
       };
