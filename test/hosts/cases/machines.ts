@@ -175,7 +175,7 @@ const copiedKey: HostCase = {
     await until('the copy stops', () => twin.ended);
     assert.match(twin.errors, /NODE_CLONED/);
     assert.ok(twin.errors.includes(world.home(original!).address), twin.errors);
-    assert.ok(original!.alive);
+    assert.ok(cluster.node(original!.name).alive);
     await cluster.kill(twin);
     await cluster.ready();
     await works(world, original!);
