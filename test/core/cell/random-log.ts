@@ -315,7 +315,7 @@ export class RandomLog {
     );
   }
 
-  private spec(seed: number): RunSpec {
+  spec(seed: number): RunSpec {
     const plain = this.wild
       ? wildSpec(seed % 40)
       : this.files
