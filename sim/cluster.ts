@@ -285,6 +285,7 @@ export class Cluster {
     if (incarnation === undefined) return;
     this.line(node.name, now ? 'is told to leave at once' : 'is told to leave');
     node.leaving = true;
+    this.checkers.tables.leaving(node.id);
     const gone = (): void => {
       if (node.incarnation !== incarnation) return;
       this.line(node.name, 'has left');

@@ -99,6 +99,7 @@ export class SimExecutor implements Executor {
     const { spec, runId, module, fence, generation, attempt } = execution;
     if (this.#running.has(fence)) throw new Error(`fence ${fence} is executed already`);
     const startedAt = this.#kernel.now;
+    this.#ledger.onExecution?.(execution, this.#node);
     const record = this.#ledger.open({
       node: this.#node,
       runId,

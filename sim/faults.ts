@@ -39,6 +39,8 @@ export interface FaultMix {
   readonly clockJumpMaxMs: number;
   /** The supervisor of a node is killed, and what it executes with it. */
   readonly supervisorLostEveryMs: number;
+  /** The probability that a claim or a result enters the log a second time. Other commands do so more often. */
+  readonly resendRate: number;
   /** Duration of one write and sync. */
   readonly diskMeanMs: number;
   /** A write or sync fails: the node ends itself and is started again. */
@@ -101,6 +103,7 @@ export const NO_FAULTS: FaultMix = {
   clockJumpEveryMs: 0,
   clockJumpMaxMs: 0,
   supervisorLostEveryMs: 0,
+  resendRate: 0,
   diskMeanMs: 0.2,
   diskErrorEveryMs: 0,
   diskStallEveryMs: 0,
@@ -164,6 +167,7 @@ export function drawFaults(random: Prng, nodes: number): FaultMix {
     ...drawTight(random.fork('tight')),
     ...drawLacks(random.fork('lacks')),
     supervisorLostEveryMs: drawSupervisors(random.fork('supervisors')),
+    resendRate: random.fork('resends').pick([0, 0.01, 0.05]),
     blobPinnedEveryMs: random.fork('pinned').chance(0.25) ? 4000 : 0,
     upgradeEveryMs: drawUpgrades(random.fork('upgrades')),
   };

@@ -10,6 +10,7 @@ import { MembershipFaults } from './membership-faults.ts';
 import type { PartingMix } from './parting.ts';
 import { drawPaths } from './partitions.ts';
 import type { Prng } from './prng.ts';
+import { startResending } from './resending.ts';
 
 /** The first fault of each kind comes within this share of the time, so that every kind really happens. */
 const FIRST_WITHIN = 0.6;
@@ -75,6 +76,7 @@ export class FaultInjector implements FaultBench {
     };
     const cells = parting === undefined ? undefined : new CellFaults(this, parting);
     cells?.start();
+    startResending(this);
     const others = [
       ...new DiskFaults(this).kinds(),
       ...new DiskDamage(this).kinds(),

@@ -4,6 +4,7 @@
  */
 import type { Limit } from '../src/core/cell/types.ts';
 import type { CellId, Fence, NodeId, RunId } from '../src/core/lib/ids.ts';
+import type { Execution } from '../src/ports/executor.ts';
 import type { Taken } from './files.ts';
 
 /** `finished`: ended by itself. `stopped`: cancelled, timed out or fenced. `killed`: its node died. */
@@ -50,6 +51,8 @@ export class Ledger {
   onLacking: ((execution: ExecutionRecord, lacking: Taken) => void) | undefined;
   /** Called when one goes on from a checkpoint of other inputs. */
   onForeign: ((execution: ExecutionRecord) => void) | undefined;
+  /** Called with everything that an execution is given, when it starts. */
+  onExecution: ((execution: Execution, node: NodeId) => void) | undefined;
   started = 0;
   /** Executions that went on from a checkpoint. */
   wentOn = 0;

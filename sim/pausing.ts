@@ -1,25 +1,29 @@
 /**
- * Clients that pause runs and the whole queue, and go on later: each at any node, again elsewhere until somebody answers. A
+ * Clients that pause runs and the whole queue or drain nodes, and resume later: each at any node, again elsewhere until somebody answers. A
  * pause whose answer was lost may take effect long after its client resumed; so whoever sees that something stands still
  * resumes it once more, as people do.
  */
 import type { CellState } from '../src/core/cell/state.ts';
+import type { NodeId } from '../src/core/lib/ids.ts';
 import type { SkeinError } from '../src/errors.ts';
-import type { NodeRuntime } from '../src/runtime/node-runtime.ts';
+import type { WriteRequest } from '../src/protocol/messages.ts';
+import { flagWriteId } from './checkers/tables.ts';
 import type { Cluster } from './cluster.ts';
 import { numberAt, type KnownRun } from './history/sim-client.ts';
 import type { PolicyMix } from './policies.ts';
 import type { Prng } from './prng.ts';
 import type { SimNode } from './sim-node.ts';
 
-/** Undefined: the queue. */
-type Target = KnownRun | undefined;
+/** A run, a node to drain, or undefined for the queue. */
+type Target = KnownRun | NodeId | undefined;
 
 const RETRY_MS = 1000;
 /** Who resumes what stands still does not do so again before. */
 const RESUME_AGAIN_MS = 5000;
 /** Runs that are paused are among the newest. */
 const AMONG = 4;
+/** The probability that a node is drained together with a pause. */
+const DRAIN_RATE = 0.3;
 
 export class Pausing {
   readonly #cluster: Cluster;
@@ -27,6 +31,7 @@ export class Pausing {
   readonly #random: Prng;
   readonly #known: readonly KnownRun[];
   #stopped = false;
+  #writes = 0;
   #resumedAt = -Infinity;
   /** Answered with yes. */
   pauses = 0;
@@ -49,6 +54,11 @@ export class Pausing {
         : this.#known.at(-this.#random.int(1, AMONG));
       if (run !== undefined || this.#mix.queueRate > 0)
         this.#pauseFor(run, this.#random.exponential(this.#mix.pauseMeanMs));
+      if (this.#random.chance(DRAIN_RATE))
+        this.#pauseFor(
+          this.#random.pick(this.#cluster.nodes).id,
+          this.#random.exponential(this.#mix.pauseMeanMs),
+        );
       this.start();
     });
   }
@@ -65,13 +75,14 @@ export class Pausing {
       (run) => run.paused !== null && run.phase === 'paused',
     );
     if (
-      (state.queuePaused === null && runs.length === 0) ||
+      (state.queuePaused === null && runs.length + state.drained.size === 0) ||
       now < this.#resumedAt + RESUME_AGAIN_MS
     )
       return;
     this.#resumedAt = now;
     const node = this.#random.pick(nodes);
     if (state.queuePaused !== null) this.#ask(node, undefined, false, () => undefined);
+    for (const drained of state.drained) this.#ask(node, drained, false, () => undefined);
     for (const { runId, number } of runs)
       this.#ask(node, { runId, run: number }, false, () => undefined);
   }
@@ -102,14 +113,21 @@ export class Pausing {
     done: (error: SkeinError | undefined) => void,
   ): void {
     const { incarnation } = node;
-    const run = target === undefined ? 0 : numberAt(node, target);
-    if (incarnation === undefined || run === undefined) return;
-    const ask = (runtime: NodeRuntime): void => {
-      if (target === undefined)
-        runtime.write({ type: 'pauseQueue', on, reason: 'a client wants it' }, done);
-      else runtime.write({ type: 'pauseRun', run, on, reason: 'a client wants it' }, done);
-    };
-    incarnation.process.run(() => ask(incarnation.runtime));
+    const request = this.#request(node, target, on);
+    if (request !== undefined)
+      incarnation?.process.run(() => incarnation.runtime.write(request, done));
+  }
+
+  #request(node: SimNode, target: Target, on: boolean): WriteRequest | undefined {
+    const reason = 'a client wants it';
+    const serial = ++this.#writes;
+    if (target === undefined)
+      return { type: 'pauseQueue', on, reason, write: flagWriteId(serial, on, 'queue') };
+    if (typeof target === 'string')
+      return { type: 'drain', node: target, on, write: flagWriteId(serial, on, `node ${target}`) };
+    const run = numberAt(node, target);
+    const write = flagWriteId(serial, on, `run ${target.runId}`);
+    return run === undefined ? undefined : { type: 'pauseRun', run, on, reason, write };
   }
 
   #after(delayMs: number, callback: () => void): void {

@@ -271,7 +271,10 @@ export class Simulation {
       this.#fail('L6', 'no replica has applied everything that was committed');
     cluster.checkers.states.compareAll(replicas);
     cluster.checkers.requests.finish(replicas);
-    if (replicas[0]?.replica !== undefined) this.#workload.lookAtAll(replicas[0].replica.state);
+    const state = replicas[0]?.replica?.state;
+    if (state !== undefined) this.#workload.lookAtAll(state);
+    if (state !== undefined && cluster.newCells === this.#cellsFormed)
+      cluster.checkers.tables.finish(state);
     this.#tidy();
     for (const run of replicas[0]?.replica?.state.runs.values() ?? []) {
       const open = run.modules.filter((module) => !isFinal(module.phase));

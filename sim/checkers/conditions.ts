@@ -35,6 +35,7 @@ const ORDINARY: Condition = { text: '', under: SUCCESS, open: false };
 export class ConditionChecker implements Checker {
   readonly #report: Report;
   readonly #runs = new Map<string, FollowedRun>();
+  readonly #cancels = new Set<string>();
   /** Claims that were judged, and modules that ended without one. */
   executed = 0;
   skipped = 0;
@@ -52,7 +53,10 @@ export class ConditionChecker implements Checker {
     }
     if (command?.type === 'cancel' && applied.reply?.type === 'ok') {
       const run = this.#runs.get(`${cell} ${command.run}`);
-      if (run !== undefined) run.cancels += 1;
+      // A cancel that is sent twice is one cancel.
+      const isResent = command.write !== undefined && this.#cancels.has(`${cell} ${command.write}`);
+      if (run !== undefined && !isResent) run.cancels += 1;
+      this.#cancels.add(`${cell} ${command.write}`);
     }
     if (command?.type === 'invalidate')
       for (const { run } of command.items) this.#disturb(cell, run);

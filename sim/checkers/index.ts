@@ -17,6 +17,7 @@ import { CopyChecker } from './copies.ts';
 import { ElectionChecker } from './election.ts';
 import { GroupChecker } from './groups.ts';
 import { HousekeepingChecker } from './housekeeping.ts';
+import { IdempotencyChecker } from './idempotency.ts';
 import { KeepingChecker } from './keeping.ts';
 import { LeaseChecker } from './leases.ts';
 import { LevelChecker } from './levels.ts';
@@ -24,6 +25,7 @@ import { LimitChecker } from './limits.ts';
 import { LogChecker } from './log.ts';
 import { Logs } from './logs.ts';
 import { MembershipChecker } from './membership.ts';
+import { MergeChecker } from './merges.ts';
 import { PolicyChecker } from './policies.ts';
 import { QuorumChecker } from './quorums.ts';
 import { ReadChecker } from './reads.ts';
@@ -33,7 +35,9 @@ import { RoomChecker } from './room.ts';
 import { StabilityChecker } from './stability.ts';
 import { StateChecker } from './state.ts';
 import { SyncChecker } from './sync.ts';
+import { TableChecker } from './tables.ts';
 import { TimingChecker } from './timing.ts';
+import { WriteChecker } from './writes.ts';
 
 export class Checkers {
   readonly logs: Logs;
@@ -59,6 +63,8 @@ export class Checkers {
   readonly limits: LimitChecker;
   readonly stability: StabilityChecker;
   readonly timing: TimingChecker;
+  readonly merges: MergeChecker;
+  readonly tables: TableChecker;
   /** Who wants to be called at each moment: most moments come often, and interest few. */
   #calls: Calls;
   readonly #all: Checker[];
@@ -97,6 +103,8 @@ export class Checkers {
     const reads = new ReadChecker(report, this.logs);
     this.stability = new StabilityChecker(report, this.logs);
     this.timing = new TimingChecker(report, () => conditions.now());
+    this.merges = new MergeChecker(report);
+    this.tables = new TableChecker(report);
     this.#all = [
       this.elections,
       new LogChecker(report, this.logs),
@@ -113,6 +121,10 @@ export class Checkers {
       this.policies,
       this.conditions,
       this.requests,
+      this.merges,
+      this.tables,
+      new WriteChecker(report),
+      new IdempotencyChecker(report, ledger, nodeOf),
       this.retries,
       this.room,
       reads,

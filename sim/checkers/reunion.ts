@@ -37,7 +37,8 @@ export function reunite(cluster: Cluster, workload: Workload): number {
     cluster.report('L12', `no single cell after ${ONE_CELL_MS} ms: ${describe(cluster)}`);
     return kernel.now - start;
   }
-  const { cell } = cluster.leader()!.replica!;
+  const { cell, state: merged } = cluster.leader()!.replica!;
+  cluster.checkers.tables.finish(merged);
   new LivenessChecker(cluster, { cell, nodes, broken: new Map() }, workload).check();
   if (!cluster.runUntil(() => workload.waiting().length === 0, TOLD_MS, 100))
     cluster.report('L2', `nobody tells the end to who waits: ${workload.waiting().join(', ')}`);
@@ -45,6 +46,7 @@ export function reunite(cluster: Cluster, workload: Workload): number {
   if (cluster.violation === undefined && state !== undefined) {
     cluster.checkers.states.compareAll(nodes);
     lookForRuns(cluster, state, workload);
+    cluster.checkers.merges.finish(state);
   }
   const tookMs = kernel.now - start;
   demandRepair(cluster, { nodes, broken: new Map() });

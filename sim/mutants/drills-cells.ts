@@ -18,6 +18,14 @@ import { twinComesLate } from '../scenarios/twin-comes-late.ts';
 import { twinsMoveOn } from '../scenarios/twins-move-on.ts';
 import { workGoesAlong } from '../scenarios/work-goes-along.ts';
 import { wrongClocksMeet } from '../scenarios/wrong-clocks-meet.ts';
+import { resumeApart } from '../scenarios/resume-apart.ts';
+import { rowsWithoutRuns } from '../scenarios/rows-without-runs.ts';
+import { cancelResent } from '../scenarios/cancel-resent.ts';
+import { publishedApart } from '../scenarios/published-apart.ts';
+import { groupApart } from '../scenarios/group-apart.ts';
+import { overtakenApart } from '../scenarios/overtaken-apart.ts';
+import { duplicateApart } from '../scenarios/duplicate-apart.ts';
+import { takeoverKeepsId } from '../scenarios/takeover-keeps-id.ts';
 import { modulesOf } from '../stage.ts';
 import type { Drill } from './drill.ts';
 
@@ -68,5 +76,13 @@ export const cellDrills = {
   replacedLongAgo,
   oneNumberTwice,
   eitherOfTwo,
+  resumeApart,
+  rowsWithoutRuns,
+  cancelResent,
+  publishedApart,
+  groupApart,
+  overtakenApart,
+  duplicateApart,
+  takeoverKeepsId,
   replacedInTurn,
 };

@@ -179,6 +179,17 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'foreign-times-kept', invariants: ['L2'], drill: 'wrongClocksMeet', seed: '1' },
   { mutant: 'work-left-behind', invariants: ['S45'], drill: 'workGoesAlong', seed: '1' },
   { mutant: 'events-go-back', invariants: ['L2'], drill: 'workGoesAlong', seed: '1' },
+  { mutant: 'tombstones-dropped', invariants: ['S47'], drill: 'resumeApart', seed: '1' },
+  { mutant: 'tables-not-sent', invariants: ['S47'], drill: 'resumeApart', seed: '1' },
+  { mutant: 'run-pauses-not-merged', invariants: ['S47'], drill: 'resumeApart', seed: '1' },
+  { mutant: 'rows-do-not-establish', invariants: ['S47'], drill: 'rowsWithoutRuns', seed: '1' },
+  { mutant: 'resent-write-applied', invariants: ['S40', 'S46'], drill: 'cancelResent', seed: '1' },
+  { mutant: 'foreign-success-dropped', invariants: ['S48'], drill: 'publishedApart', seed: '1' },
+  { mutant: 'imported-run-goes-last', invariants: ['S49'], drill: 'groupApart', seed: '1' },
+  { mutant: 'overtaken-run-continues', invariants: ['S49'], drill: 'overtakenApart', seed: '1' },
+  { mutant: 'live-duplicate-continues', invariants: ['S50'], drill: 'duplicateApart', seed: '1' },
+  { mutant: 'key-from-run-id', invariants: ['S51'], drill: 'duplicateApart', seed: '1' },
+  { mutant: 'commit-mark-ignored', invariants: ['S44'], drill: 'takeoverKeepsId', seed: '1' },
   { mutant: 'number-outlives-cell', invariants: ['S44'], drill: 'cancelOnTheWay', seed: '1' },
 ];
 

@@ -26,6 +26,14 @@ import { leftInTheOldCell } from './left-in-the-old-cell.ts';
 import { joinAsWorker } from './join-as-worker.ts';
 import { joinBrokenOff } from './join-broken-off.ts';
 import { joinWithEmptyLog } from './join-with-empty-log.ts';
+import { resumeApart } from './resume-apart.ts';
+import { rowsWithoutRuns } from './rows-without-runs.ts';
+import { cancelResent } from './cancel-resent.ts';
+import { publishedApart } from './published-apart.ts';
+import { groupApart } from './group-apart.ts';
+import { overtakenApart } from './overtaken-apart.ts';
+import { duplicateApart } from './duplicate-apart.ts';
+import { takeoverKeepsId } from './takeover-keeps-id.ts';
 import { heldUpStandby } from './held-up-standby.ts';
 import { lateNetwork } from './late-network.ts';
 import { oneNumberTwice } from './one-number-twice.ts';
@@ -105,6 +113,14 @@ export const scenarios: readonly Scenario[] = [
   eitherOfTwo,
   replacedInTurn,
   twoApart,
+  resumeApart,
+  rowsWithoutRuns,
+  cancelResent,
+  publishedApart,
+  groupApart,
+  overtakenApart,
+  duplicateApart,
+  takeoverKeepsId,
   minorityWorks,
   lostIdentity,
   wipedVoter,

@@ -18,7 +18,14 @@ import { RandomLog, steps, type Step } from './random-log.ts';
 
 const ROUNDS = Number(process.env['MERGE_ROUNDS'] ?? 48);
 
-const withWriteId = new Set(['sessionOpen', 'cancel', 'nodeDrain', 'runPause', 'queuePause', 'remove']);
+const withWriteId = new Set([
+  'sessionOpen',
+  'cancel',
+  'nodeDrain',
+  'runPause',
+  'queuePause',
+  'remove',
+]);
 let writes = 0;
 
 /** Mostly progress, a few cancels, and the same pipeline whenever a request key is the same. */
@@ -29,7 +36,9 @@ function nextCommand(log: RandomLog, state: CellState, kind: number, step: Step)
   if (command.type === 'close') return { type: 'insist', now: 0 };
   if (command.type === 'rerun') return { ...command, requestKey: `again-${++writes}` };
   if (command.type === 'submit') return { ...command, spec: log.spec(seed) };
-  return withWriteId.has(command.type) ? ({ ...command, write: `w${++writes}` } as Command) : command;
+  return withWriteId.has(command.type)
+    ? ({ ...command, write: `w${++writes}` } as Command)
+    : command;
 }
 
 function newLog(kind: number): RandomLog {
@@ -73,7 +82,9 @@ function derived({ liveModules, finishedModules, finishedBytes, runs, groups, ca
     finishedModules,
     finishedBytes,
     cache: [...cache.keys()].sort(),
-    groups: Object.fromEntries([...groups].map(([key, one]) => [key, [...one.runs].map((run) => run.runId)])),
+    groups: Object.fromEntries(
+      [...groups].map(([key, one]) => [key, [...one.runs].map((run) => run.runId)]),
+    ),
     runs: [...runs.values()].map((run) => [
       run.runId,
       run.remade,
@@ -155,7 +166,8 @@ test('a merge keeps every success, orders groups, ends duplicates, and can be re
       play(origin, kind, shared);
       const sides = [origin, successorOf(origin, '1', false), successorOf(origin, '2', true)];
       for (const [at, side] of sides.entries()) play(side, kind, rest[at]!);
-      const [target, ...sources] = first < 3 ? [...sides.slice(first), ...sides.slice(0, first)] : sides.toReversed();
+      const [target, ...sources] =
+        first < 3 ? [...sides.slice(first), ...sides.slice(0, first)] : sides.toReversed();
       const all = sides.flatMap(({ state }) => successes(state));
       const succeeded = sides.flatMap(({ state }) =>
         [...state.runs.values()].filter(({ phase }) => phase === 'succeeded'),

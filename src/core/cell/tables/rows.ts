@@ -17,7 +17,7 @@ import type { CellState, Pause } from '../state.ts';
 import type { CellEvent, Command, Reply } from '../types.ts';
 import { mergeTable } from './merge.ts';
 import type { Tables } from './snapshot.ts';
-import { createRow, deleteRows, editRow, isEmpty, newRow, type Table } from './table.ts';
+import { createRow, deleteRows, editRow, isEmpty, type Table } from './table.ts';
 import { decodeValue } from './values.ts';
 
 type Put = Omit<Extract<Command, { type: 'put' }>, 'type' | 'now'>;
@@ -48,7 +48,7 @@ export function putRow(
   if (first === undefined && table.rows.size >= keysMax)
     return refuse('LIMIT_EXCEEDED', `the table is full: it holds at most ${keysMax} keys`);
   if (id === '' && (first === undefined || kind === 'flag')) {
-    createRow(table, key, newRow(write, first?.versions[0].value ?? value, first?.at ?? now));
+    createRow(table, key, write, first?.versions[0].value ?? value, first?.at ?? now);
     return ok;
   }
   const [row, another] = rows.filter((one) => id === '' || one.id === id);

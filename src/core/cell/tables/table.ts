@@ -50,9 +50,20 @@ export function newRow(write: string, value: string, at: number): Row {
   return { id, at, versions: [{ id, count: 1, value, replaced: [] }] };
 }
 
-/** Creates a row and deletes the other rows of its key. Does nothing if this write created a row before. */
-export function createRow(table: Table, key: string, row: Row): void {
-  if (table.tombstones.has(row.id) || table.rows.get(key)?.some(({ id }) => id === row.id)) return;
+/**
+ * Creates a row in place of the other rows of its key. Its id depends on the rows that it replaces:
+ * when a write is resent across a partition, deleting one copy must not take other writes with it.
+ */
+export function createRow(
+  table: Table,
+  key: string,
+  write: string,
+  value: string,
+  at: number,
+): void {
+  const replaced = (table.rows.get(key) ?? []).map(({ id }) => id);
+  const row = newRow([write, ...replaced].join(' '), value, at);
+  if (table.tombstones.has(row.id)) return;
   deleteRows(table, key);
   table.rows.set(key, [row]);
 }

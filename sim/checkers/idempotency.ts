@@ -1,0 +1,55 @@
+/**
+ * S51: all executions of one module of one request get the same idempotency key, in whichever run
+ * and cell, and no other execution gets that key. A run from before an upgrade keeps its old keys.
+ */
+import { TABLES_LEVEL } from '../../src/core/cell/level.ts';
+import type { NodeId } from '../../src/core/lib/ids.ts';
+import type { Execution } from '../../src/ports/executor.ts';
+import type { Ledger } from '../ledger.ts';
+import type { Applied, Checker, NodeView, Report } from './checker.ts';
+
+export class IdempotencyChecker implements Checker {
+  readonly #report: Report;
+  readonly #runs = new Map<string, { readonly requestKey: string; readonly isLegacy: boolean }>();
+  readonly #keyOfWork = new Map<string, string>();
+  readonly #moduleOfKey = new Map<string, string>();
+
+  constructor(report: Report, ledger: Ledger, nodeOf: (id: NodeId) => NodeView | undefined) {
+    this.#report = report;
+    ledger.onExecution = (execution, node) => this.#started(execution, nodeOf(node)?.level ?? 0);
+  }
+
+  applied({ node, events, first, inherited = [] }: Applied): void {
+    const state = node.replica?.state;
+    if (!first || state === undefined) return;
+    const submitted = events.flatMap((event) =>
+      event.type === 'runSubmitted' ? (state.runs.get(event.run) ?? []) : [],
+    );
+    for (const { runId, requestKey, legacyKeyPrefix } of [...submitted, ...inherited]) {
+      const isLegacy = state.level < TABLES_LEVEL || legacyKeyPrefix !== '';
+      if (!this.#runs.has(runId)) this.#runs.set(runId, { requestKey, isLegacy });
+    }
+  }
+
+  #started({ runId, spec, item, idempotencyKey: key }: Execution, nodeLevel: number): void {
+    const run = this.#runs.get(runId);
+    // An older node that joins in the middle of a run computes keys in the old way.
+    if (run === undefined || (!run.isLegacy && nodeLevel < TABLES_LEVEL)) return;
+    const module = `${run.requestKey} ${spec.name}`;
+    const other = this.#moduleOfKey.get(key) ?? module;
+    if (other !== module) this.#report('S51', `${module} gets the idempotency key of ${other}`);
+    this.#moduleOfKey.set(key, module);
+    if (run.isLegacy) {
+      if (!key.startsWith(`${runId}/${spec.name}/`))
+        this.#report('S51', `${module} is from before the upgrade, and gets the new key ${key}`);
+      return;
+    }
+    // The item of a list of files is not known here, and is other work when its file differs.
+    if (item?.value === null) return;
+    const work = `${module} ${JSON.stringify(item?.value)}`;
+    const before = this.#keyOfWork.get(work) ?? key;
+    if (before !== key)
+      this.#report('S51', `${work} gets the idempotency key ${key} after ${before}`);
+    this.#keyOfWork.set(work, key);
+  }
+}

@@ -1,0 +1,101 @@
+/**
+ * What a merge must preserve. S48: a module or run that succeeded in any cell is recorded as
+ * succeeded in the end. S49: a run does not start in the middle of another run of its group, nor
+ * continue after a newer one has made progress. S50: a run does not continue once a duplicate has
+ * succeeded.
+ */
+import { cancelledFor, findRun, moduleName } from '../../src/core/cell/accessors.ts';
+import { TABLES_LEVEL } from '../../src/core/cell/level.ts';
+import { isOlder } from '../../src/core/cell/merge/group-order.ts';
+import { countOf, isRunFinal, type CellState, type RunRecord } from '../../src/core/cell/state.ts';
+import type { Applied, Checker, Report } from './checker.ts';
+
+interface Successes {
+  readonly runId: string;
+  readonly requestKey: string;
+  hasSucceeded: boolean;
+  /** The length of each module's list by its name, or undefined for a module without one. */
+  readonly modules: Map<string, number | undefined>;
+}
+
+export class MergeChecker implements Checker {
+  readonly #report: Report;
+  readonly #runs = new Map<string, Successes>();
+  /** Modules whose files were lost, so that they had to run again: request key and name. */
+  readonly #remade = new Set<string>();
+
+  constructor(report: Report) {
+    this.#report = report;
+  }
+
+  applied({ node, command, events, first }: Applied): void {
+    const state = node.replica?.state;
+    if (!first || state === undefined) return;
+    const claimed = new Set<RunRecord>();
+    for (const event of events) {
+      const run = 'run' in event ? state.runs.get(event.run) : undefined;
+      if (run === undefined) continue;
+      if (event.type === 'runFinal' && run.phase === 'succeeded') this.#of(run).hasSucceeded = true;
+      const module = event.type === 'module' ? run.modules[event.module] : undefined;
+      if (event.type !== 'module' || module === undefined) continue;
+      const name = moduleName(module);
+      if (command?.type === 'invalidate') this.#remade.add(`${run.requestKey} ${name}`);
+      if (event.phase === 'succeeded')
+        this.#of(run).modules.set(name, run.expansions.get(module.template)?.count);
+      if (event.phase === 'claimed' && command?.type === 'claimBatch') claimed.add(run);
+    }
+    if (state.level < TABLES_LEVEL || state.kin.homes.size + state.kin.former.length === 0) return;
+    for (const run of claimed) if (cancelledFor(run) === undefined) this.#claimed(state, run);
+  }
+
+  #of({ runId, requestKey }: RunRecord): Successes {
+    const key = `${requestKey} ${runId}`;
+    const known = this.#runs.get(key) ?? {
+      runId,
+      requestKey,
+      hasSucceeded: false,
+      modules: new Map(),
+    };
+    this.#runs.set(key, known);
+    return known;
+  }
+
+  #claimed(state: CellState, run: RunRecord): void {
+    const group = run.spec.concurrency?.group.toLowerCase();
+    for (const other of state.runs.values()) {
+      if (other === run) continue;
+      if (other.requestKey === run.requestKey) {
+        if (other.phase === 'succeeded')
+          this.#report('S50', `${run.runId} continues, though its duplicate has succeeded`);
+        continue;
+      }
+      if (group === undefined || other.spec.concurrency?.group.toLowerCase() !== group) continue;
+      if (other.startedAt === 0 || countOf(other, 'succeeded') === 0) continue;
+      const isLive = !isRunFinal(other.phase) && cancelledFor(other) === undefined;
+      if (isOlder(state, run, other))
+        this.#report('S49', `${run.runId} continues after the newer ${other.runId} of its group`);
+      else if (isLive && run.startedAt === state.now)
+        this.#report('S49', `${run.runId} starts in the middle of ${other.runId} of its group`);
+    }
+  }
+
+  /** @param state of the one cell that all others have merged into, when all runs have ended. */
+  finish(state: CellState): void {
+    for (const { runId, requestKey, hasSucceeded, modules } of this.#runs.values()) {
+      const run = findRun(state, runId);
+      if (run?.requestKey !== requestKey) continue;
+      if (hasSucceeded && run.phase !== 'succeeded')
+        this.#report('S48', `${runId} had succeeded, and is ${run.phase} now`);
+      const byName = new Map(run.modules.map((module) => [moduleName(module), module]));
+      for (const [name, items] of modules) {
+        const template = byName.get(name.replace(/\[\d+\]$/, ''))!;
+        const { phase = 'missing', generation = 1 } = byName.get(name) ?? {};
+        // Lists of different lengths have no corresponding items.
+        const { count = items } = run.expansions.get(template.index) ?? {};
+        const wasRemade = generation > 1 || this.#remade.has(`${requestKey} ${name}`);
+        if (phase !== 'succeeded' && count === items && !wasRemade)
+          this.#report('S48', `${name} of ${runId} had succeeded, and is ${phase} now`);
+      }
+    }
+  }
+}

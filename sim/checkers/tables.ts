@@ -1,0 +1,142 @@
+/**
+ * S47: a pause or drain that was committed stays in force until a resume that came after it, and a
+ * committed resume is never undone, through snapshots, takeovers and merges. The checker does not
+ * look at rows. It works out from write ids which pauses each resume can have known about.
+ */
+import { cancelledFor, findRun } from '../../src/core/cell/accessors.ts';
+import { isRunFinal, type CellState } from '../../src/core/cell/state.ts';
+import type { Command } from '../../src/core/cell/types.ts';
+import { writeIdOf } from '../../src/core/cell/writes.ts';
+import type { CellId, NodeId } from '../../src/core/lib/ids.ts';
+import type { Applied, Checker, Report } from './checker.ts';
+
+/** What a write pauses or resumes: `queue`, `node ID` or `run ID`. */
+export type Target = 'queue' | `node ${string}` | `run ${string}`;
+
+/** Clients name their writes like this, so that one is understood that only a takeover brings to light. */
+export function flagWriteId(serial: number, on: boolean, target: Target): string {
+  return `flag:${serial}:${on ? 'on' : 'off'}:${target}`;
+}
+
+interface Write {
+  readonly id: string;
+  readonly on: boolean;
+  /** A run is named by its request key here, because it may have several ids. */
+  readonly target: string;
+}
+
+export class TableChecker implements Checker {
+  readonly #report: Report;
+  readonly #writes = new Map<string, Write>();
+  /** The writes that each cell has applied or inherited, and those that a merge has brought. */
+  readonly #cells = new Map<CellId, { own: Set<string>; imported: Set<string>; index: number }>();
+  /** Pauses that a resume has ended for certain, and those that one may have ended. */
+  readonly #ended = new Set<string>();
+  readonly #mayHaveEnded = new Set<string>();
+  /** Pauses that were resent to a second cell, and may be in force there. */
+  readonly #doubled = new Set<string>();
+  /** Targets that were also written in a way that this checker cannot follow. */
+  readonly #unknown = new Set<string>();
+  readonly #departed = new Set<string>();
+
+  constructor(report: Report) {
+    this.#report = report;
+  }
+
+  /** A node that leaves in good order is undrained. */
+  leaving(node: NodeId): void {
+    this.#departed.add(`node ${node}`);
+  }
+
+  applied({ node, cell, entry, command, reply, first }: Applied): void {
+    const state = node.replica?.state;
+    if (!first || state === undefined) return;
+    const known = this.#cells.get(cell) ?? this.#inherit(cell, state, command);
+    known.index = entry.index;
+    if (command?.type === 'adopt')
+      for (const { id } of this.#writesOf(state)) if (!known.own.has(id)) known.imported.add(id);
+    const target = command === undefined ? undefined : targetOf(state, command);
+    if (target === undefined || reply?.type !== 'ok') return;
+    const write = parse(state, writeIdOf(command!) ?? '');
+    if (write === undefined) return void this.#unknown.add(target);
+    if (known.own.has(write.id) || known.imported.has(write.id)) return;
+    if (this.#writes.has(write.id)) this.#doubled.add(write.id);
+    this.#writes.set(write.id, write);
+    known.own.add(write.id);
+    if (write.on) return;
+    // The pauses of a run arrive with the run, which may be before or after their write ids.
+    const isOfRun = target.startsWith('run ');
+    for (const { id } of this.#pausesOf(target)) {
+      const isImported = known.imported.has(id);
+      if (known.own.has(id) || (isImported && !isOfRun)) this.#ended.add(id);
+      if (known.own.has(id) || isImported || (isOfRun && state.kin.homes.size > 0))
+        this.#mayHaveEnded.add(id);
+    }
+  }
+
+  /** A cell that takes over also applies entries that were never committed. */
+  #inherit(cell: CellId, state: CellState, first: Command | undefined) {
+    const parent = this.#cells.get(state.kin.former.at(-1)?.id as CellId);
+    const known = { own: new Set<string>(), imported: new Set<string>(), index: 0 };
+    this.#cells.set(cell, known);
+    const firstId = first === undefined ? undefined : writeIdOf(first);
+    for (const write of this.#writesOf(state)) {
+      const { id, on, target } = write;
+      if (id === firstId) continue;
+      const wasCommitted = parent?.own.has(id) === true;
+      (wasCommitted ? known.own : known.imported).add(id);
+      if (wasCommitted || parent?.imported.has(id) === true) continue;
+      if (this.#writes.has(id)) this.#doubled.add(id);
+      this.#writes.set(id, write);
+      if (!on) for (const pause of this.#pausesOf(target)) this.#mayHaveEnded.add(pause.id);
+    }
+    return known;
+  }
+
+  #writesOf(state: CellState): Write[] {
+    return [...state.writes].flatMap(([id, { type }]) => (type === 'ok' && parse(state, id)) || []);
+  }
+
+  #pausesOf(target: string): Write[] {
+    return [...this.#writes.values()].filter((write) => write.on && write.target === target);
+  }
+
+  /** @param state of the one cell that all others have merged into. */
+  finish(state: CellState): void {
+    if (this.#cells.get(state.cellId as CellId)?.index !== state.appliedIndex) return;
+    for (const target of new Set(Array.from(this.#writes.values(), (write) => write.target))) {
+      const isOn = isPaused(state, target);
+      if (isOn === undefined || this.#unknown.has(target)) continue;
+      const pauses = this.#pausesOf(target).map(({ id }) => id);
+      if (isOn && pauses.every((id) => this.#ended.has(id) && !this.#doubled.has(id)))
+        this.#report('S47', `${target} is paused, though each pause was followed by a resume`);
+      const lost = pauses.find((id) => !this.#mayHaveEnded.has(id));
+      if (!isOn && lost !== undefined && !this.#departed.has(target))
+        this.#report('S47', `${target} is not paused, though no resume knew of ${lost}`);
+    }
+  }
+}
+
+function parse(state: CellState, id: string): Write | undefined {
+  if (!id.startsWith('flag:')) return undefined;
+  const [, , on, target = ''] = id.split(':');
+  const run = target.startsWith('run ') ? findRun(state, target.slice(4)) : undefined;
+  return { id, on: on === 'on', target: run === undefined ? target : `run ${run.requestKey}` };
+}
+
+function targetOf({ runs }: CellState, command: Command): string | undefined {
+  if (command.type === 'queuePause') return 'queue';
+  if (command.type === 'nodeDrain') return `node ${command.node}`;
+  return command.type === 'runPause' ? `run ${runs.get(command.run)?.requestKey}` : undefined;
+}
+
+/** @returns undefined for a run that has ended, is being cancelled or has a duplicate. */
+function isPaused(state: CellState, target: string): boolean | undefined {
+  if (target === 'queue') return state.queuePaused !== null;
+  if (target.startsWith('node ')) return state.drained.has(target.slice(5) as NodeId);
+  const [run, duplicate] = [...state.runs.values()].filter(
+    ({ requestKey }) => `run ${requestKey}` === target,
+  );
+  if (run === undefined || duplicate !== undefined) return undefined;
+  return isRunFinal(run.phase) || cancelledFor(run) !== undefined ? undefined : run.paused !== null;
+}

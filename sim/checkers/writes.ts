@@ -1,0 +1,28 @@
+/** S46: a write that is applied a second time changes nothing, and gets the reply of the first time. */
+import { writeIdOf } from '../../src/core/cell/writes.ts';
+import type { Applied, Checker, Report } from './checker.ts';
+
+export class WriteChecker implements Checker {
+  readonly #report: Report;
+  /** Replies as JSON, by cell and write id. */
+  readonly #replies = new Map<string, string>();
+
+  constructor(report: Report) {
+    this.#report = report;
+  }
+
+  applied({ cell, command, reply, events, first }: Applied): void {
+    const write = first && command !== undefined ? writeIdOf(command) : undefined;
+    // A cell that has closed refuses everything, and the client turns to the merge target.
+    if (write === undefined || (reply?.type === 'error' && reply.code === 'CELL_CLOSED')) return;
+    const key = `${cell} ${write}`;
+    const before = this.#replies.get(key);
+    const now = JSON.stringify(reply);
+    if (before === undefined) this.#replies.set(key, now);
+    else if (events.length > 0 || before !== now)
+      this.#report(
+        'S46',
+        `a resent ${command!.type} is applied again: ${events.length} events, reply ${now} after ${before}`,
+      );
+  }
+}

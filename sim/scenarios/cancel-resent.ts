@@ -1,0 +1,29 @@
+/** A run with a clean-up is cancelled once through a follower, whose connection stalls until it has sent the cancel again. */
+import { UNDER_ALL } from '../../src/core/cell/limits.ts';
+import { chain, pairOf, send, TWO_NODES } from './apart.ts';
+import type { Scenario } from './scenario.ts';
+
+export const cancelResent: Scenario = {
+  name: 'cancel-resent',
+  number: 'near',
+  tells: 'a cancel that a node sends twice counts once, so the clean-up runs',
+  proof: { mutants: ['resent-write-applied'], invariants: ['S40', 'S46'] },
+  scenery: TWO_NODES,
+  play(scene) {
+    const [first, second] = pairOf(scene);
+    const [work, cleanUp] = chain(50_000, 8000);
+    const condition = { text: 'always()', under: UNDER_ALL, open: false };
+    const key = scene.submit([work!, { ...cleanUp!, condition }]);
+    scene.run(200);
+    scene.cutOneWay(first, second);
+    send(scene, second, { type: 'cancel', run: scene.runOf(key)!.number, reason: '' });
+    scene.run(3000);
+    scene.healAll();
+    const phases = (): string =>
+      scene
+        .runOf(key)!
+        .modules.map(({ phase }) => phase)
+        .join(' ');
+    scene.demandWithin('S40', 30_000, () => phases() === 'cancelled succeeded', phases);
+  },
+};

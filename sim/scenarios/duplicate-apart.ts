@@ -1,0 +1,25 @@
+/** Two requests are each submitted on both sides of a partition. One runs on both sides, and the other waits on one. */
+import { chain, merge, pairOf, partition, release, TWO_NODES } from './apart.ts';
+import type { Scenario } from './scenario.ts';
+
+export const duplicateApart: Scenario = {
+  name: 'duplicate-apart',
+  number: 'near',
+  tells: 'duplicates share their idempotency keys, and a live one gives way to one that succeeded',
+  proof: { mutants: ['live-duplicate-continues'], invariants: ['S50'] },
+  scenery: TWO_NODES,
+  play(scene) {
+    const [first, second] = pairOf(scene);
+    scene.submit(chain(10));
+    partition(scene, second);
+    for (const node of [first, second]) {
+      scene.submit(chain(10, 10), { node, key: 'both' });
+      release(scene, node, chain(10), 'waits');
+    }
+    merge(scene);
+    const { runs, requests } = scene.replica(scene.leader).state;
+    const answer = runs.get(requests.get('waits')!.run);
+    scene.demand('S50', answer?.phase === 'succeeded', 'the key leads to the cancelled duplicate');
+    scene.demand('S50', scene.executionsOf('waits').length === 0, 'the duplicate has run');
+  },
+};
