@@ -1,8 +1,9 @@
 /** What modules printed: whole, as bytes, or followed as server-sent events; one module, or all of a run. */
 import { isUtf8 } from 'node:buffer';
 import { Readable } from 'node:stream';
+import { setTimeout as pause } from 'node:timers/promises';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { SkeinError } from '../../errors.ts';
+import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { LogEvent, LogPosition, NodeApi } from '../../runtime/api.ts';
 import { abortOf } from './abort-of.ts';
 import { openEventStream, type EventStream } from './event-stream.ts';
@@ -18,6 +19,9 @@ import {
 } from './schemas.ts';
 import { logHitsSchema, type LogEventJson, type LogHitsJson } from './event-views.ts';
 import { presentSummary } from './run-views.ts';
+
+/** Time for the last line of a text to leave before its connection is broken off. */
+const REASON_FLUSH_MS = 100;
 
 export interface LogRoutesInit {
   readonly api: NodeApi;
@@ -100,11 +104,13 @@ export function logRoutes(app: FastifyInstance, { api, streams }: LogRoutesInit)
       return stream(
         reply,
         streams,
-        (async function* (): AsyncGenerator<Told, void, void> {
-          for await (const { module, event } of log)
-            yield { name: event.type, data: { module, ...presentLogEvent(event) } };
-          yield { name: 'final', data: presentSummary(await api.summary(runId)) };
-        })(),
+        withProblem(
+          (async function* (): AsyncGenerator<Told, void, void> {
+            for await (const { module, event } of log)
+              yield { name: event.type, data: { module, ...presentLogEvent(event) } };
+            yield { name: 'final', data: presentSummary(await api.summary(runId)) };
+          })(),
+        ),
       );
     },
   );
@@ -133,13 +139,46 @@ interface Told {
   readonly id?: string | undefined;
 }
 
+/**
+ * A finished execution is announced only when the event after it could be read. So a request for a
+ * log that is unavailable fails with the reason, instead of starting a stream that breaks off.
+ */
 async function* toldEvents(log: AsyncIterable<LogEvent>): AsyncGenerator<Told, void, void> {
-  for await (const event of log)
-    yield {
+  const held: Told[] = [];
+  for await (const event of log) {
+    held.push({
       name: event.type === 'end' ? 'final' : event.type,
       data: presentLogEvent(event),
       id: idAfter(event),
-    };
+    });
+    if (event.type !== 'execution' || event.running) yield* held.splice(0);
+  }
+  yield* held;
+}
+
+/** Readers of a whole run cannot resume, so the stream itself says why it ends early. */
+async function* withProblem(told: AsyncIterable<Told>): AsyncGenerator<Told, void, void> {
+  try {
+    yield* told;
+  } catch (error) {
+    if (!isSkeinError(error, 'BLOB_NOT_FOUND')) throw error;
+    yield { name: 'problem', data: { code: error.code, detail: error.message } };
+  }
+}
+
+/** Once a text has begun its status cannot change, so its last line says why it breaks off. */
+async function* withReason(
+  parts: AsyncIterable<Uint8Array | string>,
+): AsyncGenerator<Uint8Array | string, void, void> {
+  try {
+    yield* parts;
+  } catch (error) {
+    if (isSkeinError(error, 'BLOB_NOT_FOUND')) {
+      yield `\n--- the rest of the log is unavailable: ${error.message}\n`;
+      await pause(REASON_FLUSH_MS);
+    }
+    throw error;
+  }
 }
 
 /** The first of them is there before the answer begins: so a run that nobody knows is a problem document, not a broken stream. */
@@ -165,7 +204,7 @@ async function sendText(
   reply: FastifyReply,
   parts: AsyncGenerator<Uint8Array | string, void, void>,
 ): Promise<FastifyReply> {
-  const text = Readable.from(await begun(parts), { objectMode: false });
+  const text = Readable.from(withReason(await begun(parts)), { objectMode: false });
   return reply.type('text/plain; charset=utf-8').header('cache-control', 'no-store').send(text);
 }
 
