@@ -1,5 +1,7 @@
-/** A cluster of the first released version is upgraded one node after the other, with runs under way. */
+/** Clusters of the first and of the last released version are upgraded one node after the other, with runs under way. */
 import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { withClients } from './support/clients.ts';
 import type { Cluster } from './support/cluster.ts';
 import { HeldRun, lossesOf } from './support/held-run.ts';
@@ -86,5 +88,39 @@ scenario('three nodes of 64ead81, by SIGKILL', old, async (cluster, step) => {
     for (const { runId, module } of again(readLedger(cluster.ledger)))
       assert.ok(killed.has(`${runId} ${module}`), `${module} was not killed`);
     await raised(cluster);
+  });
+});
+
+const last = { size: 3, ...released('97e97275') };
+
+scenario('three nodes of 97e97275, with a run in progress', last, async (cluster, step) => {
+  const keys = join(dirname(cluster.ledger), 'keys');
+  const keysSeen = (): string[] => readFileSync(keys, 'utf8').trim().split('\n');
+  writeFileSync(keys, '');
+  // Every attempt fails until the cluster has been upgraded, and the pause holds the next one back.
+  const pay = {
+    effectful: true,
+    retry: { attempts: 100, backoff: '200ms', factor: 1 },
+    run: `echo "$SKEIN_IDEMPOTENCY_KEY" >> '${keys}'; test -e '${keys}.paid'`,
+  };
+  const nodes = await inTurn(cluster);
+  const runId = await cluster.submit(nodes[0]!, { ledger: cluster.ledger, modules: { pay } });
+  await until('the first attempt', () => keysSeen()[0] !== '');
+  await nodes[0]!.ask('POST', `/api/v1/runs/${runId}:pause`);
+  await nodes[0]!.ask('POST', '/api/v1/queue:pause');
+
+  await step('its pauses and its idempotency key survive the upgrade', async () => {
+    for (const node of nodes) await replace(cluster, node, script);
+    await raised(cluster);
+    const leader = await cluster.leader();
+    assert.notEqual((await leader.status()).queuePaused, null);
+    const attempts = keysSeen().length;
+    writeFileSync(`${keys}.paid`, '');
+    await leader.ask('POST', '/api/v1/queue:resume');
+    await leader.ask('POST', `/api/v1/runs/${runId}:resume`);
+    assert.equal((await cluster.final(runId)).phase, 'succeeded');
+    assert.equal(keysSeen().length, attempts + 1);
+    assert.equal(new Set(keysSeen()).size, 1);
+    assert.ok(keysSeen()[0]!.startsWith(runId));
   });
 });

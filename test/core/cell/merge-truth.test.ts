@@ -1,0 +1,236 @@
+/** Goal: after a merge, the record of a run tells what happened on both sides. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { findRun } from '../../../src/core/cell/accessors.ts';
+import { idempotencyKeyOf } from '../../../src/core/cell/idempotency.ts';
+import { inputsHashOf } from '../../../src/core/cell/inputs.ts';
+import { LEVEL } from '../../../src/core/cell/level.ts';
+import { UNDER_ALL } from '../../../src/core/cell/limits.ts';
+import { executionsOf } from '../../../src/core/cell/past.ts';
+import type { RunRecord } from '../../../src/core/cell/state.ts';
+import type { ModuleSpec, Outcome } from '../../../src/core/cell/types.ts';
+import { nodeId, type Cid } from '../../../src/core/lib/ids.ts';
+import { cellName, failed, module, spec, succeeded, TestCell } from './cells.ts';
+import { copyOf, goOn, handOver, isWhole, successor } from './halves.ts';
+
+const always = { condition: { text: 'always()', under: UNDER_ALL, open: false } };
+const effectful = { effectful: true };
+const log = { cid: 'log' as Cid, size: 5, cut: 0, cutAt: 0 };
+const release = [module('build'), module('test', [0]), module('publish', [1], effectful)];
+
+/** `there` is the original cell. `here` has taken over, may run anything, and is the merge target. */
+function parted(before: (cell: TestCell) => void = () => undefined, level = LEVEL) {
+  const there = new TestCell();
+  there.apply({ type: 'level', level });
+  there.open('a');
+  before(there);
+  const successor = copyOf(there);
+  goOn(successor, [], { agreed: there.index });
+  const here = copyOf(successor);
+  here.apply({ type: 'rival', cell: cellName, to: 'gone' });
+  here.open('b');
+  return { there, here };
+}
+
+function runOf({ state }: TestCell, key = 'k'): RunRecord {
+  return state.runs.get(state.requests.get(key)!.run)!;
+}
+
+function start(cell: TestCell, index: number, key = 'k'): number {
+  const fence = cell.claim(runOf(cell, key).number, index, [...cell.state.sessions.keys()].at(-1)!);
+  assert.notEqual(fence, 0);
+  return fence;
+}
+
+function execute(cell: TestCell, index: number, outcome: Outcome = succeeded(), key = 'k'): void {
+  assert.equal(
+    cell.result(runOf(cell, key).number, index, start(cell, index, key), outcome),
+    'accepted',
+  );
+}
+
+function cancel(cell: TestCell, key = 'k'): void {
+  cell.apply({ type: 'cancel', run: runOf(cell, key).number, reason: 'enough' });
+}
+
+function merge(there: TestCell, here: TestCell): void {
+  handOver(there.state, here);
+  for (const to of ['over', 'gone'] as const)
+    here.apply({ type: 'rival', cell: there.state.cellId as typeof cellName, to });
+  isWhole(here);
+}
+
+function phases({ phase, modules }: RunRecord): string {
+  return `${phase}: ${modules.map((one) => one.phase).join(' ')}`;
+}
+
+test('a run that succeeded there keeps its id and its results, however it ended here', () => {
+  for (const end of [cancel, (cell: TestCell) => execute(cell, 0, failed()), () => undefined]) {
+    const { there, here } = parted((cell) => cell.submit(release, 'k'));
+    const { runId } = runOf(here);
+    for (const index of [0, 1, 2]) execute(there, index, { ...succeeded({ index }), log });
+    end(here);
+    merge(there, here);
+    assert.equal(phases(findRun(here.state, runId)!), 'succeeded: succeeded succeeded succeeded');
+    assert.partialDeepStrictEqual(runOf(here).modules[2]!.outcome, { values: { index: 2 }, log });
+    assert.equal(here.state.runs.size, 1);
+  }
+});
+
+test('a cancel applies to what has not run, in both directions, and keeps the items that have', () => {
+  const foreach = {
+    source: { type: 'value', module: 0, output: 'list' },
+    failFast: true,
+    parallelMax: 0,
+  } as const;
+  for (const isReversed of [false, true]) {
+    const { there, here } = parted((cell) =>
+      cell.submit([module('list'), module('each', [0], { foreach })], 'k'),
+    );
+    const [working, cancelling] = isReversed ? [here, there] : [there, here];
+    execute(working, 0, succeeded({ list: [1, 2] }));
+    execute(working, 2, { ...succeeded(), log });
+    cancel(cancelling);
+    merge(there, here);
+    assert.equal(phases(runOf(here)), 'cancelled: succeeded cancelled succeeded cancelled');
+    assert.deepEqual(runOf(here).modules[2]!.outcome?.log, log);
+  }
+});
+
+test('a result from other inputs does not stand in for the work, but is kept', () => {
+  const { there, here } = parted((cell) => cell.submit(release, 'k'));
+  execute(there, 0, succeeded({ built: 'there' }));
+  execute(there, 1, { ...succeeded({ tested: 'there' }), log });
+  execute(here, 0, succeeded({ built: 'here' }));
+  merge(there, here);
+  assert.equal(phases(runOf(here)), 'running: succeeded ready waiting');
+  const tested = runOf(here).modules[1]!;
+  assert.deepEqual([executionsOf(tested)[0]?.end, tested.executions[0]?.log], ['succeeded', log]);
+
+  const restored = copyOf(here);
+  cancel(restored);
+  assert.equal(phases(runOf(restored)), 'cancelled: succeeded succeeded cancelled');
+  const { number: run } = runOf(restored);
+  restored.apply({ type: 'rerun', requestKey: 'again', run, failedOnly: true, modules: [] });
+  assert.equal(phases(runOf(restored, 'again')), 'queued: succeeded ready waiting');
+});
+
+test('a success there does not turn a failure here into a run that succeeds without its work', () => {
+  const { there, here } = parted((cell) => cell.submit([...release, module('other')], 'k'));
+  execute(there, 0);
+  execute(here, 0, failed());
+  merge(there, here);
+  execute(here, 3);
+  assert.equal(phases(runOf(here)), 'failed: succeeded skipped skipped succeeded');
+});
+
+function submitTo(
+  cell: TestCell,
+  requestKey: string,
+  modules: readonly ModuleSpec[] = release,
+): void {
+  cell.now += 1000;
+  const concurrency = { group: 'production', cancelInProgress: false, queue: 'single' } as const;
+  cell.apply({ type: 'submit', requestKey, spec: { ...spec(modules), concurrency } });
+}
+
+test('a run that was replaced while it waited here cleans up what it did there', () => {
+  const { there, here } = parted((cell) => {
+    submitTo(cell, 'first', [module('x')]);
+    submitTo(cell, 'k', [module('lock'), module('work', [0]), module('unlock', [1], always)]);
+  });
+  const { runId } = runOf(here);
+  execute(there, 0, succeeded(), 'first');
+  execute(there, 0);
+  submitTo(here, 'last');
+  assert.equal(runOf(here).phase, 'cancelled');
+  merge(there, here);
+  assert.equal(phases(findRun(here.state, runId)!), 'running: succeeded cancelled ready');
+  assert.equal(here.claim(runOf(here, 'last').number, 0, [...here.state.sessions.keys()][1]!), 0);
+  execute(here, 2);
+  start(here, 0, 'last');
+});
+
+test('of two runs of a group that have both made progress, the older one is cancelled', () => {
+  for (const isOlderHere of [false, true]) {
+    const { there, here } = parted();
+    const [older, newer] = isOlderHere ? [here, there] : [there, here];
+    submitTo(older, 'older');
+    newer.now += 5000;
+    submitTo(newer, 'newer');
+    execute(older, 0, succeeded(), 'older');
+    execute(newer, 0, succeeded(), 'newer');
+    merge(there, here);
+    assert.equal(phases(runOf(here, 'older')), 'cancelled: succeeded cancelled cancelled');
+    start(here, 1, 'newer');
+  }
+});
+
+test('the duplicate that has started an effectful module continues, and the key leads to it', () => {
+  const { there, here } = parted();
+  for (const cell of [there, here])
+    cell.submit([module('pay', [], effectful), module('mail', [0])], 'k');
+  const waiting = runOf(here);
+  execute(there, 0);
+  merge(there, here);
+  assert.deepEqual([waiting.phase, runOf(here).runId], ['cancelled', runOf(there).runId]);
+});
+
+test('a cancel of one duplicate applies to the other one', () => {
+  const { there, here } = parted();
+  for (const cell of [there, here]) cell.submit(release, 'k');
+  cancel(there);
+  merge(there, here);
+  assert.deepEqual(
+    [...here.state.runs.values()].map(({ phase }) => phase),
+    ['cancelled', 'cancelled'],
+  );
+});
+
+const keyOf = (cell: TestCell, index: number, key = 'k') =>
+  idempotencyKeyOf(cell.state, runOf(cell, key).modules[index]!);
+
+test('duplicates have the same idempotency keys whatever their inputs, and other work has other keys', () => {
+  const foreach = {
+    source: { type: 'value', module: 0, output: 'list' },
+    failFast: true,
+    parallelMax: 0,
+  } as const;
+  const modules = [module('list'), module('pay', [0]), module('each', [0], { foreach })];
+  const { there, here } = parted();
+  for (const cell of [there, here]) cell.submit(modules, 'k');
+  here.submit(modules, 'other');
+  execute(there, 0, succeeded({ list: ['x', 'y', 'x'] }));
+  execute(here, 0, succeeded({ list: ['x', 'z', 'x'] }));
+  assert.deepEqual(
+    [1, 3, 4].map((index) => keyOf(here, index) === keyOf(there, index)),
+    [true, true, false],
+  );
+  const all = [...[0, 1, 3, 4, 5].map((index) => keyOf(here, index)), keyOf(here, 0, 'other')];
+  assert.equal(new Set(all).size, all.length);
+});
+
+test('a run from before the upgrade keeps its keys, also under a new id and in another cell', () => {
+  const old = new TestCell();
+  old.apply({ type: 'level', level: 4 });
+  const run = old.submit(release, 'k');
+  const key = `${runOf(old).runId}/build/${inputsHashOf(old.state, run, 0)}`;
+  const upgraded = copyOf(old);
+  upgraded.apply({ type: 'level', level: LEVEL });
+  assert.equal(keyOf(copyOf(upgraded), 0), key);
+  goOn(upgraded, [], { agreed: 0 });
+  assert.notEqual(runOf(copyOf(upgraded)).runId, runOf(old).runId);
+  assert.equal(keyOf(copyOf(upgraded), 0), key);
+  const stranger = new TestCell(false);
+  const founder = nodeId('z');
+  stranger.apply({
+    type: 'genesis',
+    cellId: successor,
+    clusterName: 'test',
+    createdAt: 1,
+    founder,
+  });
+  stranger.apply({ type: 'level', level: LEVEL });
+  handOver(old.state, stranger);
+  assert.equal(keyOf(stranger, 0), key);
+});
