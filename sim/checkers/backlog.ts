@@ -1,5 +1,5 @@
 /**
- * L20: a node never has much more than one message waiting for a peer on the work channel. Otherwise keepalives and results
+ * L14: a node never has much more than one message waiting for a peer on the work channel. Otherwise keepalives and results
  * wait behind a large payload, and a payload that is larger than the queue never arrives.
  */
 import { MESSAGE_BYTES_MAX } from '../../src/protocol/limits.ts';
@@ -8,5 +8,5 @@ import type { Report } from './checker.ts';
 /** @param queuedBytes what waits on the work channel of this link, after a message was queued. */
 export function checkBacklog(report: Report, from: string, to: string, queuedBytes: number): void {
   if (queuedBytes > MESSAGE_BYTES_MAX)
-    report('L20', `${from} has ${queuedBytes} bytes waiting for ${to} on the work channel`);
+    report('L14', `${from} has ${queuedBytes} bytes waiting for ${to} on the work channel`);
 }

@@ -164,7 +164,7 @@ export const hunts: readonly Hunt[] = [
     seed: '1',
   },
   { mutant: 'move-not-taken-back', invariants: ['L9'], drill: 'cellsMeet', seed: '1' },
-  { mutant: 'no-back-pressure', invariants: ['L20'], drill: 'largeRun', seed: '1' },
+  { mutant: 'no-back-pressure', invariants: ['L14'], drill: 'largeRun', seed: '1' },
   { mutant: 'closed-unsent', invariants: ['S37'], drill: 'workGoesAlong', seed: '1' },
   {
     mutant: 'fences-not-raised',

@@ -19,7 +19,7 @@ export const largeRun: Scenario = {
   name: 'large-run',
   number: 'near',
   tells: 'a run of 9 MB is submitted through a follower and merges, over a slow link',
-  proof: { mutants: ['no-back-pressure'], invariants: ['L20'] },
+  proof: { mutants: ['no-back-pressure'], invariants: ['L14'] },
   scenery: { nodes: 2, takeover: 'two', network: { bytesPerMs: 2000 } },
   play(scene) {
     const first = scene.newLeader();
@@ -27,7 +27,7 @@ export const largeRun: Scenario = {
     const sentBytes = countWork(scene, second);
     const demandSentOnce = (before: number): void =>
       scene.demand(
-        'L20',
+        'L14',
         sentBytes() - before < 1.1 * RUN_BYTES,
         `${second.name} sent ${sentBytes() - before} bytes for a run of ${RUN_BYTES}`,
       );
@@ -59,7 +59,7 @@ export const largeRun: Scenario = {
       'they do not become one cluster',
     );
     scene.demand(
-      'L20',
+      'L14',
       mergedBytes() > RUN_BYTES && mergedBytes() < 1.1 * RUN_BYTES,
       `the merge took ${mergedBytes()} bytes for a run of ${RUN_BYTES}`,
     );
