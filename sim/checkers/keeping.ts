@@ -3,6 +3,7 @@
  * until its disk holds the import, or until it has been a worker without a log for a minute.
  */
 import { findRun } from '../../src/core/cell/accessors.ts';
+import { Hasher } from '../../src/core/lib/hash.ts';
 import type { CellId, LogIndex, RunId, Term } from '../../src/core/lib/ids.ts';
 import { PREVIOUS_LOG_KEPT_MS } from '../../src/runtime/cluster/transit.ts';
 import { DRIFT_MAX } from '../faults.ts';
@@ -29,6 +30,7 @@ export class KeepingChecker implements Checker {
   readonly #previous = new Map<NodeView, { readonly cell: CellId | ''; readonly since: number }>();
   /** Cells whose log some disk has continued under a new name. */
   readonly #continued = new Set<CellId>();
+  readonly #chunks = new Set<string>();
   readonly #now: () => number;
 
   constructor(report: Report, now: () => number = () => 0) {
@@ -43,7 +45,7 @@ export class KeepingChecker implements Checker {
     if (node.replica?.state.established === true && events.some(({ type }) => type === 'closed'))
       this.#merged.add(node);
     if (!first) return;
-    if (command?.type === 'adopt') {
+    if (command?.type === 'adopt' && this.#isNewChunk(cell, command.bytes)) {
       const imports = this.#imports.get(cell) ?? new Map();
       this.#imports.set(cell, imports.set(command.cell, { index, term }));
     }
@@ -60,6 +62,12 @@ export class KeepingChecker implements Checker {
       if (event.type === 'runRetired') runs.delete(event.runId);
     }
     if (events.some(({ type }) => type === 'runSubmitted')) this.#newest.set(cell, { index, term });
+  }
+
+  /** A chunk that enters the log a second time imports nothing that the first copy did not. */
+  #isNewChunk(cell: CellId, bytes: Uint8Array): boolean {
+    const before = this.#chunks.size;
+    return this.#chunks.add(new Hasher().text(cell).bytes(bytes).hex()).size > before;
   }
 
   /** Its disk holds what that of `source` does, or nothing. */

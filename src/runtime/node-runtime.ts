@@ -441,7 +441,9 @@ export class NodeRuntime {
 
   /** Goes on with all runs, since somebody says that whoever is out of reach is gone for good. */
   recoverCluster(done: GatewayDone<void>, write = this.context.newWriteId()): void {
-    if (this.phase !== 'stalled') return this.write({ type: 'insist', write }, done);
+    // The phase lags behind a leader that has just been elected, and its cell must not lose a voter.
+    const isStalled = this.phase === 'stalled' && !this.host.hearsLeader();
+    if (!isStalled) return this.write({ type: 'insist', write }, done);
     if (this.host.restorable !== undefined) {
       this.#finder.restore(false);
       return done(undefined);
