@@ -45,3 +45,9 @@ const hints: { readonly [code in ErrorCode]?: string } = {
 export function hintOf(code: ErrorCode): string {
   return hints[code] ?? '';
 }
+
+/** Returns the hint for a write that failed with `code` and may have been recorded. */
+export function unknownOutcomeHint(code: ErrorCode, advice: string): string {
+  const remedy = code === 'NO_QUORUM' || code === 'API_UNREACHABLE' ? `${hintOf(code)} ` : '';
+  return `${remedy}The request may have been recorded. ${advice}`;
+}

@@ -1,5 +1,5 @@
 /**
- * Talks to whichever node answers. Every request may be repeated (a submit carries its request key), so when a node is
+ * Talks to whichever node answers. Every request may be repeated (a write carries its request key), so when a node is
  * lost in the middle the next one is asked; an event stream goes on elsewhere after the last event seen.
  */
 import { randomUUID } from 'node:crypto';
@@ -47,6 +47,8 @@ export interface Call {
   readonly bytes?: () => Readable;
   readonly headers?: Readonly<Record<string, string>>;
   readonly signal?: AbortSignal | undefined;
+  /** The request changes only the node that receives it, so it must not be repeated on another one. */
+  readonly oneNode?: true;
 }
 
 const REQUEST_MS = 15_000;
@@ -60,6 +62,9 @@ const RECONNECT_MS = 30_000;
 /** Streams send a comment every 15 s; a longer silence means that the node is gone. */
 const SILENCE_MS = 40_000;
 const RETRY_MS = 250;
+
+/** A node did not answer in time. */
+class Silence extends Error {}
 
 export class Client {
   readonly #init: ClientInit;
@@ -230,12 +235,12 @@ export class Client {
     }
   }
 
-  delete<T>(path: string): Promise<T> {
-    return this.#patiently<T>('DELETE', path, {});
+  delete<T>(path: string, call: Call = {}): Promise<T> {
+    return this.#patiently<T>('DELETE', path, call);
   }
 
   async remove(path: string): Promise<void> {
-    const response = await this.#anyEndpoint('DELETE', path, {});
+    const response = await this.#anyEndpoint('DELETE', path, { oneNode: true });
     if ((response.statusCode ?? 0) >= 300) throw await failure(response);
     response.resume();
   }
@@ -298,12 +303,16 @@ export class Client {
   async #patiently<T>(method: string, path: string, call: Call): Promise<T> {
     const end = Date.now() + (this.#init.patienceMs ?? PATIENCE_MS);
     const busyEnd = Date.now() + BUSY_PATIENCE_MS;
-    for (;;) {
+    for (let mayBeDelivered = false; ;) {
       try {
         const response = await this.#anyEndpoint(method, path, call);
         if ((response.statusCode ?? 0) >= 300) throw await failure(response);
         return (await readJson(response)) as T;
       } catch (error) {
+        // A node that is gone now may have received an earlier attempt.
+        if (mayBeDelivered && isSkeinError(error) && isUnreached(error))
+          throw new SkeinError(error.code, error.message, { ...error.data, mayBeDelivered });
+        mayBeDelivered ||= isOutcomeUnknown(error);
         const isBusy =
           isSkeinError(error) && error.data['retryable'] === true && Date.now() <= busyEnd;
         if (!isBusy && (!isTransient(error) || isUnreached(error) || Date.now() > end)) throw error;
@@ -320,6 +329,7 @@ export class Client {
       .toSorted((a, b) => Number(b.shown === this.#last) - Number(a.shown === this.#last));
     const failures: string[] = [];
     let starting = false;
+    let mayBeDelivered = false;
     for (const endpoint of endpoints) {
       if ((endpoint.problem ?? '') !== '') {
         failures.push(`${endpoint.shown}: ${endpoint.problem}`);
@@ -337,13 +347,18 @@ export class Client {
         if (isSkeinError(error)) throw error;
         starting ||= isClosed(error);
         failures.push(`${endpoint.shown}: ${reasonOf(error)}`);
+        mayBeDelivered ||= isClosed(error) || error instanceof Silence;
+        if (mayBeDelivered && call.oneNode === true) break;
       }
     }
     const tried =
       failures.length === 0
         ? 'no node of this user is known here, and none is named'
         : failures.join('; ');
-    throw new SkeinError('API_UNREACHABLE', `No node answers (${tried})`, { answered: starting });
+    throw new SkeinError('API_UNREACHABLE', `No node answers (${tried})`, {
+      answered: starting,
+      mayBeDelivered,
+    });
   }
 
   #once(endpoint: Endpoint, method: string, path: string, call: Call): Promise<IncomingMessage> {
@@ -386,7 +401,7 @@ export class Client {
     request.once('socket', (socket) => {
       socket.on('timeout', () => {
         if (isOurTurn() || (response?.readableLength ?? 0) > 0) socket.setTimeout(patience);
-        else (response ?? request).destroy(new Error('no answer in time'));
+        else (response ?? request).destroy(new Silence('no answer in time'));
       });
     });
     return promise;
@@ -440,6 +455,12 @@ export function isTransient(error: unknown): boolean {
       'VERSION_MISMATCH',
     ].includes(error.code)
   );
+}
+
+/** A write that failed with this error may have been recorded. */
+export function isOutcomeUnknown(error: unknown): boolean {
+  if (!isSkeinError(error) || error.code === 'VERSION_MISMATCH') return false;
+  return isTransient(error) && (!isUnreached(error) || error.data['mayBeDelivered'] === true);
 }
 
 /** Nobody took the connection. */

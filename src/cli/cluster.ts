@@ -1,18 +1,18 @@
 /** `skein cluster recover`. */
 import type { StatusJson } from '../io/http/cluster-views.ts';
-import type { EndpointFlags } from './endpoints.ts';
 import { exitCodes, type ExitCode } from './exit-codes.ts';
 import type { CliIo } from './io.ts';
 import { outputOption, printOne, type Format } from './output.ts';
-import { action, clientFor, withNode, type AddVerb } from './verb.ts';
+import { action, clientFor, type AddVerb } from './verb.ts';
+import { sendWrite, withWrite, type WriteFlags } from './write.ts';
 
-interface ClusterFlags extends EndpointFlags {
+interface ClusterFlags extends WriteFlags {
   readonly output: Format;
 }
 
 export const addCluster: AddVerb = (program, context) => {
   const cluster = program.command('cluster').description('when machines are lost for good');
-  withNode(
+  withWrite(
     cluster
       .command('recover')
       .description('go on with all runs without those who are out of reach')
@@ -21,7 +21,9 @@ export const addCluster: AddVerb = (program, context) => {
 };
 
 async function recover(io: CliIo, flags: ClusterFlags): Promise<ExitCode> {
-  const status = await clientFor(io, flags).post<StatusJson>('/api/v1/cluster:recover');
+  const status = await sendWrite<StatusJson>(io, clientFor(io, flags), '/api/v1/cluster:recover', {
+    requestKey: flags.requestKey,
+  });
   printOne(io, flags.output, status, status.cellId ?? '', () =>
     [
       'Goes on with all runs. Who was out of reach comes back by itself, and brings what it did alone.',

@@ -15,6 +15,7 @@ import { followPrinter, type FollowPrinter } from './printers.ts';
 import { failureBlocks, groupNames, summaryBlock } from './render.ts';
 import { Crowd, jsonLines, LogReader, namedLines } from './run-logs.ts';
 import { RunTracker } from './tracker.ts';
+import { sendWrite } from './write.ts';
 
 export interface FollowOptions {
   readonly format: Format;
@@ -308,7 +309,10 @@ class Follower {
     const cancel = await this.#again.promise;
     clearTimeout(timer);
     if (!cancel) return exitCodes.interrupted;
-    await this.#client.post(`${this.#path}:cancel`, { body: { reason: 'cancelled by Ctrl-C' } });
+    await sendWrite(this.#io, this.#client, `${this.#path}:cancel`, {
+      body: { reason: 'cancelled by Ctrl-C' },
+      command: `\`skein cancel ${this.#view.shortId}\``,
+    });
     line(this.#io.stderr, `Run ${this.#view.shortId} is cancelled.`);
     return exitCodes.interrupted;
   }

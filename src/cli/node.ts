@@ -1,7 +1,6 @@
 /** `skein node list|view|drain|undrain|vouch`. */
 import type { Command } from 'commander';
 import type { NodeJson, NodeListJson, NodeWorkJson, StatusJson } from '../io/http/cluster-views.ts';
-import type { EndpointFlags } from './endpoints.ts';
 import { isOwnTool } from '../core/cell/own-tools.ts';
 import { exitCodes, type ExitCode } from './exit-codes.ts';
 import { sizeText } from '../core/lib/size-text.ts';
@@ -10,8 +9,9 @@ import type { CliIo } from './io.ts';
 import { outputOption, printList, printOne, type Format } from './output.ts';
 import type { Column } from './table.ts';
 import { action, clientFor, withNode, type AddVerb, type VerbContext } from './verb.ts';
+import { sendWrite, withWrite, type WriteFlags } from './write.ts';
 
-interface NodeFlags extends EndpointFlags {
+interface NodeFlags extends WriteFlags {
   readonly output: Format;
 }
 
@@ -36,7 +36,7 @@ export const addNode: AddVerb = (program, context) => {
     'drain',
   );
   addDrain(node.command('undrain <node>').description('give it modules again'), context, 'undrain');
-  withNode(
+  withWrite(
     node
       .command('vouch <node>')
       .description('say that a node out of reach is off: nothing waits for it any more')
@@ -46,7 +46,7 @@ export const addNode: AddVerb = (program, context) => {
 };
 
 function addDrain(command: Command, context: VerbContext, verb: 'drain' | 'undrain'): void {
-  withNode(command.addOption(outputOption())).action(
+  withWrite(command.addOption(outputOption())).action(
     action(context, (name: string, flags: NodeFlags) => drain(context.io, name, verb, flags)),
   );
 }
@@ -161,9 +161,11 @@ const MODULES_SHOWN_MAX = 20;
 
 async function vouch(io: CliIo, name: string, flags: VouchFlags): Promise<ExitCode> {
   const by = flags.by ?? io.env['USER'] ?? io.env['USERNAME'];
-  const status = await clientFor(io, flags).post<StatusJson>(
+  const status = await sendWrite<StatusJson>(
+    io,
+    clientFor(io, flags),
     `/api/v1/nodes/${encodeURIComponent(name)}:vouch`,
-    { body: by === undefined ? {} : { by } },
+    { body: by === undefined ? {} : { by }, requestKey: flags.requestKey },
   );
   printOne(
     io,
@@ -181,8 +183,11 @@ async function drain(
   verb: 'drain' | 'undrain',
   flags: NodeFlags,
 ): Promise<ExitCode> {
-  const node = await clientFor(io, flags).post<NodeJson>(
+  const node = await sendWrite<NodeJson>(
+    io,
+    clientFor(io, flags),
     `/api/v1/nodes/${encodeURIComponent(name)}:${verb}`,
+    { requestKey: flags.requestKey },
   );
   printOne(io, flags.output, node, node.name, () =>
     verb === 'drain'

@@ -2,7 +2,6 @@
 import type { Command } from 'commander';
 import { shellWord } from '../core/lib/shell-word.ts';
 import type { QueueJson, QueuePausedJson } from '../io/http/queue-views.ts';
-import type { EndpointFlags } from './endpoints.ts';
 import { exitCodes, type ExitCode } from './exit-codes.ts';
 import { age, oneLine, painter, pausedText, timeOf } from './format.ts';
 import { hasColour, line, type CliIo } from './io.ts';
@@ -10,8 +9,9 @@ import { outputOption, printOne, type Format } from './output.ts';
 import type { Paint } from './render.ts';
 import { table, type Column } from './table.ts';
 import { action, clientFor, withNode, type AddVerb, type VerbContext } from './verb.ts';
+import { sendWrite, withWrite, type WriteFlags } from './write.ts';
 
-interface QueueFlags extends EndpointFlags {
+interface QueueFlags extends WriteFlags {
   readonly output: Format;
   readonly reason?: string;
 }
@@ -62,14 +62,19 @@ async function refuseWords(queue: Command, words: readonly string[]): Promise<ne
 }
 
 function addPause(command: Command, context: VerbContext, verb: 'pause' | 'resume'): void {
-  withNode(command.addOption(outputOption())).action(
+  withWrite(command.addOption(outputOption())).action(
     action(context, (flags: QueueFlags) => pause(context.io, verb, flags)),
   );
 }
 
 async function pause(io: CliIo, verb: 'pause' | 'resume', flags: QueueFlags): Promise<ExitCode> {
   const body = flags.reason === undefined ? {} : { reason: flags.reason };
-  const queue = await clientFor(io, flags).post<QueuePausedJson>(`/api/v1/queue:${verb}`, { body });
+  const queue = await sendWrite<QueuePausedJson>(
+    io,
+    clientFor(io, flags),
+    `/api/v1/queue:${verb}`,
+    { body, requestKey: flags.requestKey },
+  );
   printOne(io, flags.output, queue, queue.paused === null ? 'running' : 'paused', () => {
     if (verb === 'resume') return queue.changed ? 'the queue goes on' : 'the queue was not paused';
     const before =

@@ -10,9 +10,9 @@ import { checkLogs, followRun } from './follow.ts';
 import type { CliIo } from './io.ts';
 import { outputOption, type Format } from './output.ts';
 import { givenParams, type ParamFlags } from './params.ts';
-import { newRequestKey } from './request-key.ts';
 import { tellDetached } from './run.ts';
 import { action, clientFor, collect, duration, withNode, type VerbContext } from './verb.ts';
+import { sendWrite } from './write.ts';
 
 interface RerunFlags extends EndpointFlags, ParamFlags {
   readonly failed?: boolean;
@@ -68,8 +68,9 @@ async function rerun(io: CliIo, run: string, flags: RerunFlags): Promise<ExitCod
   checkLogs(flags);
   const client = clientFor(io, flags);
   const params = await newParams(io, client, run, flags);
-  const headers = { 'idempotency-key': flags.requestKey ?? newRequestKey(io.now()) };
-  const accepted = await client.post<AcceptedJson>(
+  const accepted = await sendWrite<AcceptedJson>(
+    io,
+    client,
     `/api/v1/runs/${encodeURIComponent(run)}:rerun`,
     {
       body: {
@@ -77,7 +78,7 @@ async function rerun(io: CliIo, run: string, flags: RerunFlags): Promise<ExitCod
         ...(flags.module === undefined ? {} : { modules: flags.module }),
         ...(params === undefined ? {} : { params }),
       },
-      headers,
+      requestKey: flags.requestKey,
     },
   );
   if (flags.detach === true) return tellDetached(io, accepted, flags.output);

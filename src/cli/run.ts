@@ -35,6 +35,7 @@ import {
   type AddVerb,
 } from './verb.ts';
 import type { EndpointFlags } from './endpoints.ts';
+import { repeatAdvice, withAdvice } from './write.ts';
 
 interface RunFlags extends ParamFlags, EndpointFlags, PolicyOverrides {
   readonly detach?: boolean;
@@ -128,7 +129,8 @@ async function submit(
   file: string,
   flags: RunFlags,
 ): Promise<{ readonly accepted: AcceptedJson; readonly spec: RunSpec }> {
-  const headers = { 'idempotency-key': flags.requestKey ?? newRequestKey(io.now()) };
+  const requestKey = flags.requestKey ?? newRequestKey(io.now());
+  const headers = { 'idempotency-key': requestKey };
   if (file === '-' && flags.paramsFile === '-')
     throw new SkeinError(
       'OPTION_INVALID',
@@ -156,7 +158,7 @@ async function submit(
         [...broughtFiles(spec)].length === 0 ||
         !isSkeinError(error, 'BLOB_NOT_FOUND')
       )
-        throw error;
+        throw withAdvice(error, repeatAdvice(requestKey));
     }
   }
 }

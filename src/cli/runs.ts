@@ -23,6 +23,7 @@ import {
   policyLine,
   summaryBlock,
 } from './render.ts';
+import { newRequestKey } from './request-key.ts';
 import { table, type Column } from './table.ts';
 import {
   action,
@@ -34,6 +35,7 @@ import {
   type AddVerb,
   type VerbContext,
 } from './verb.ts';
+import { sendWrite, withAdvice, withWrite, type WriteFlags } from './write.ts';
 import { waitForRun } from './wait.ts';
 
 /** When nothing is said. */
@@ -49,7 +51,7 @@ interface ListFlags extends EndpointFlags {
   readonly since?: (now: number) => number;
 }
 
-interface ShowFlags extends EndpointFlags {
+interface ShowFlags extends WriteFlags {
   readonly output: Format;
   readonly reason?: string;
   readonly timeout?: number;
@@ -156,13 +158,13 @@ function addList(command: Command, context: VerbContext): void {
 }
 
 function addCancel(command: Command, context: VerbContext): void {
-  withNode(command.addOption(outputOption()))
+  withWrite(command.addOption(outputOption()))
     .option('--reason <text>', 'kept with the run')
     .action(action(context, (run: string, flags: ShowFlags) => cancel(context.io, run, flags)));
 }
 
 function addPause(command: Command, context: VerbContext, verb: 'pause' | 'resume'): void {
-  withNode(command.addOption(outputOption())).action(
+  withWrite(command.addOption(outputOption())).action(
     action(context, (run: string, flags: ShowFlags) => pause(context.io, run, verb, flags)),
   );
 }
@@ -309,9 +311,11 @@ async function pause(
   flags: ShowFlags,
 ): Promise<ExitCode> {
   const body = flags.reason === undefined ? {} : { reason: flags.reason };
-  const found = await clientFor(io, flags).post<RunPausedJson>(
+  const found = await sendWrite<RunPausedJson>(
+    io,
+    clientFor(io, flags),
     `/api/v1/runs/${encodeURIComponent(run)}:${verb}`,
-    { body },
+    { body, requestKey: flags.requestKey },
   );
   printOne(io, flags.output, found, found.runId, () => {
     const which = `run ${found.shortId} ${oneLine(found.name)}`;
@@ -328,13 +332,22 @@ async function pause(
 async function remove(io: CliIo, names: readonly string[], flags: ShowFlags): Promise<ExitCode> {
   const client = clientFor(io, flags);
   // First all of them, since `latest` and beginnings of ids may mean others when one is gone.
-  const paths = new Set<string>();
+  const found = new Map<string, RunSummaryJson>();
   for (const name of names) {
-    const { runId } = await client.get<RunJson>(`/api/v1/runs/${encodeURIComponent(name)}`);
-    paths.add(`/api/v1/runs/${encodeURIComponent(runId)}`);
+    const run = await client.get<RunJson>(`/api/v1/runs/${encodeURIComponent(name)}`);
+    const { moduleList: _modules, policy: _policy, params: _params, ...summary } = run;
+    found.set(run.runId, summary);
   }
-  for (const path of paths) {
-    const summary = await client.delete<RunSummaryJson>(path);
+  for (const [runId, before] of found) {
+    const path = `/api/v1/runs/${encodeURIComponent(runId)}`;
+    const headers = { 'idempotency-key': newRequestKey(io.now()) };
+    const answer = await client
+      .delete<Partial<RunSummaryJson>>(path, { headers })
+      .catch((error: unknown) => {
+        throw withAdvice(error, 'Repeating the command with the id of the run is safe.');
+      });
+    // The answer to a retry has only the id of the run.
+    const summary = { ...before, ...answer };
     printOne(
       io,
       flags.output,
@@ -348,9 +361,11 @@ async function remove(io: CliIo, names: readonly string[], flags: ShowFlags): Pr
 
 async function cancel(io: CliIo, run: string, flags: ShowFlags): Promise<ExitCode> {
   const body = flags.reason === undefined ? {} : { reason: flags.reason };
-  const summary = await clientFor(io, flags).post<RunSummaryJson>(
+  const summary = await sendWrite<RunSummaryJson>(
+    io,
+    clientFor(io, flags),
     `/api/v1/runs/${encodeURIComponent(run)}:cancel`,
-    { body },
+    { body, requestKey: flags.requestKey },
   );
   printOne(io, flags.output, summary, summary.runId, () =>
     summary.finishedAt === null

@@ -315,8 +315,46 @@ export interface QueueView {
   readonly limits: readonly LimitView[];
 }
 
+/** Options of a write that creates no run. */
+export interface WriteOptions {
+  /**
+   * Identifies the request. Repeating the same operation on the same target with this key, through
+   * any node, changes nothing and succeeds as the first request did.
+   * @default a new key, which is in `data.requestKey` of an error whose outcome is unknown
+   */
+  readonly requestKey?: string;
+}
+
+/** Names unreachable nodes that may continue to run work without knowing of a write. */
+export interface PartitionWarning {
+  readonly nodes: readonly { readonly nodeId: NodeId; readonly name: string }[];
+  readonly message: string;
+}
+
+/** The answer to a write. `warning` is set only during a partition. */
+export type Warned<T> = T & { readonly warning?: PartitionWarning };
+
 /** The answer to a pause or a resume. `changed` is false when that was so already. */
-export type Paused<T> = T & { readonly changed: boolean };
+export type Paused<T> = T & { readonly changed: boolean; readonly warning?: PartitionWarning };
+
+/** A row of a replicated table. */
+export interface RowView {
+  readonly table: string;
+  readonly key: string;
+  /** Tells rows apart that have the same key, because two sides of a partition each created one. */
+  readonly id: string;
+  /** Wall ms; 0 if the row was migrated from a version that did not record it. */
+  readonly createdAt: number;
+  readonly value: Json;
+  /** The values of concurrent edits that lost a merge. The next write clears them. */
+  readonly conflicts: readonly Json[];
+}
+
+/** Options of a write to a replicated table. */
+export interface RowOptions extends WriteOptions {
+  /** The id of one row, for a key that has several since a merge. */
+  readonly row?: string;
+}
 
 /** Something that happened to a run or to one of its modules. */
 export interface RunEvent {
@@ -863,8 +901,10 @@ export interface NodeApi {
    * @throws SkeinError RUN_LIVE
    */
   remove(run: string): Promise<RunSummary>;
+  /** A repeated request returns only the id, because nothing else is known of a removed run. */
+  remove(run: string, options: WriteOptions): Promise<RunSummary | Pick<RunSummary, 'runId'>>;
   /** Ends a run, with the modules that it executes. */
-  cancel(run: string, reason?: string): Promise<RunSummary>;
+  cancel(run: string, reason?: string, options?: WriteOptions): Promise<Warned<RunSummary>>;
   /** All runs that are known, newest first. */
   runs(
     options?: ReadOptions & { readonly limit?: number; readonly phase?: RunPhase },
@@ -916,15 +956,15 @@ export interface NodeApi {
   /** Resolves when the run has ended, however it did. */
   wait(run: string, signal?: AbortSignal): Promise<RunView>;
   /** Lets no more modules of a run begin until `resume`; what is under way goes on. @throws SkeinError RUN_FINAL */
-  pause(run: string, reason?: string): Promise<Paused<RunSummary>>;
+  pause(run: string, reason?: string, options?: WriteOptions): Promise<Paused<RunSummary>>;
   /** Ends a `pause`. @throws SkeinError RUN_FINAL */
-  resume(run: string): Promise<Paused<RunSummary>>;
+  resume(run: string, options?: WriteOptions): Promise<Paused<RunSummary>>;
   /** What waits and what runs in the whole cluster. @param options.consistency 'strong' by default. */
   queue(options?: ReadOptions): Promise<QueueView>;
   /** Lets no more modules begin in the whole cluster until `resumeQueue`; what is under way goes on. */
-  pauseQueue(reason?: string): Promise<Paused<QueueView>>;
+  pauseQueue(reason?: string, options?: WriteOptions): Promise<Paused<QueueView>>;
   /** Ends a `pauseQueue`. */
-  resumeQueue(): Promise<Paused<QueueView>>;
+  resumeQueue(options?: WriteOptions): Promise<Paused<QueueView>>;
   /** How far a run has come, as the leader has heard within the last seconds. */
   progress(run: string, signal?: AbortSignal): Promise<RunProgress>;
   /**
@@ -949,14 +989,28 @@ export interface NodeApi {
   /** Removes what was kept under these keys until now, also where a node is away. @returns what there was. */
   removeCaches(keys: readonly string[]): Promise<readonly CacheView[]>;
   /** Gives a node no new work, or gives it some again. @param node name, peer id or unique prefix. */
-  drain(node: string, on: boolean): Promise<void>;
+  drain(node: string, on: boolean, options?: WriteOptions): Promise<void>;
   /**
    * Says that a node which is out of reach is off, so that what only one may execute need not wait for it.
    * @param node name, peer id or unique prefix. @param by who has seen it.
    */
-  vouch(node: string, by: string): Promise<void>;
+  vouch(node: string, by: string, options?: WriteOptions): Promise<void>;
   /** Goes on with all runs without those who are out of reach: somebody says that they are gone for good. */
-  recoverCluster(): Promise<void>;
+  recoverCluster(options?: WriteOptions): Promise<void>;
+  /** Returns the warning that applies to a write accepted now, or undefined if there is no partition. */
+  partitionWarning?(): PartitionWarning | undefined;
+  /**
+   * Lists the rows of a replicated table, sorted by key.
+   * @param options.consistency 'strong' by default.
+   * @throws SkeinError REQUEST_INVALID, VERSION_MISMATCH
+   */
+  listRows?(table: string, options?: ReadOptions): Promise<RowView[]>;
+  /** Returns the rows of one key: none, one, or several if both sides of a partition created one. */
+  getRows?(table: string, key: string, options?: ReadOptions): Promise<RowView[]>;
+  /** Creates or updates a row, and returns the rows that the key then has. */
+  putRow?(table: string, key: string, value: Json, options?: RowOptions): Promise<RowView[]>;
+  /** Deletes the rows of a key, if it has any, and returns those that remain. */
+  deleteRows?(table: string, key: string, options?: RowOptions): Promise<RowView[]>;
   /**
    * Takes this node out of the cluster, and stops it when its modules have ended.
    * @param options.now does not wait for them, and hands them back to be executed elsewhere.

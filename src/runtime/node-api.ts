@@ -9,7 +9,7 @@ import type { WorkLoss } from '../core/plan/loss.ts';
 import { safetyOf } from '../core/plan/safety.ts';
 import { majorityOf } from '../core/raft/quorum.ts';
 import type { Json, RunPhase, RunSpec } from '../core/cell/types.ts';
-import { isSkeinError, SkeinError } from '../errors.ts';
+import { isSkeinError, SkeinError, type ErrorCode } from '../errors.ts';
 import { INVENTORY_LEVEL } from '../protocol/blob-codec.ts';
 import { TEXT_LENGTH_MAX } from '../protocol/limits.ts';
 import type { WriteRequest } from '../protocol/messages.ts';
@@ -30,11 +30,14 @@ import type {
   NodeTrouble,
   NodeView,
   NodeWork,
+  PartitionWarning,
   Paused,
   QueueExplanation,
   QueueView,
   ReadOptions,
   Replication,
+  RowOptions,
+  RowView,
   RunEvent,
   RunExplanation,
   RunList,
@@ -44,6 +47,8 @@ import type {
   RunTable,
   RunView,
   SubmitAnswer,
+  Warned,
+  WriteOptions,
 } from './api.ts';
 import { cacheViews } from './caches/view.ts';
 import { withoutLeader, withGossip } from './client/explanations.ts';
@@ -52,10 +57,23 @@ import { mergeViews } from './client/merge-views.ts';
 import { nodeViews } from './client/node-views.ts';
 import { listOfViews } from './client/run-list.ts';
 import type { RunPlace } from './client/run-followers.ts';
+import { partitionWarning } from './client/partition-warning.ts';
+import { checkedTable, checkRowAddress, encodedValue } from './client/table-requests.ts';
+import { tablesUnavailable } from './client/tables.ts';
 import { oneByOne } from './client/watch.ts';
+import { writeId } from './client/write-ids.ts';
 
 /** Before a run that is to be watched is asked for again. */
 const RETRY_MS = 1000;
+
+const STRONG = { consistency: 'strong' } as const;
+
+/** A write that fails with one of these may have been recorded. */
+const UNKNOWN_OUTCOMES: ReadonlySet<ErrorCode> = new Set([
+  'NO_LEADER',
+  'NO_QUORUM',
+  'NODE_STOPPING',
+]);
 
 const NOT_COUNTED = {
   singleCopyFiles: 0,
@@ -72,6 +90,8 @@ interface Resolved extends RunPlace {
 
 export class RuntimeNodeApi implements NodeApi {
   readonly #runtime: NodeRuntime;
+  /** The write id of the last `recoverCluster` that made this node take over. */
+  #takeoverWrite = '';
 
   constructor(runtime: NodeRuntime) {
     this.#runtime = runtime;
@@ -114,17 +134,29 @@ export class RuntimeNodeApi implements NodeApi {
     return (await this.#read('modulePositions', { run, modules: names }, {})) as number[];
   }
 
-  async remove(run: string): Promise<RunSummary> {
-    const found = await this.#resolve(run, { consistency: 'strong' });
-    const { final, summary } = found;
-    if (!final)
-      throw new SkeinError(
-        'RUN_LIVE',
-        `run ${summary.shortId} has not ended yet: only finished runs are removed`,
-        { runId: summary.runId },
-      );
-    await this.#writeToRun(found, (number) => ({ type: 'removeRun', run: number }));
-    return summary;
+  remove(run: string): Promise<RunSummary>;
+  remove(run: string, options: WriteOptions): Promise<RunSummary | Pick<RunSummary, 'runId'>>;
+  remove(run: string, options: WriteOptions = {}): Promise<Pick<RunSummary, 'runId'>> {
+    return this.#withKey(options, async (key) => {
+      const found = await this.#resolve(run, STRONG).catch((error: unknown) => {
+        if (!isSkeinError(error, 'RUN_NOT_FOUND')) throw error;
+        return error;
+      });
+      const isGone = found instanceof SkeinError;
+      const earlier = await this.#earlierRun(options, 'remove', run, isGone ? undefined : found);
+      if (earlier !== undefined) return { runId: earlier };
+      if (isGone) throw found;
+      const { final, summary } = found;
+      if (!final)
+        throw new SkeinError(
+          'RUN_LIVE',
+          `run ${summary.shortId} has not ended yet: only finished runs are removed`,
+          { runId: summary.runId },
+        );
+      const write = writeId(key, ['remove'], found.runId);
+      await this.#ofRun(found, (number) => this.#write({ type: 'removeRun', run: number, write }));
+      return summary;
+    });
   }
 
   #newKey(): string {
@@ -132,45 +164,67 @@ export class RuntimeNodeApi implements NodeApi {
     return uuidV7(clock.wall(), random.bytes(10));
   }
 
-  async cancel(run: string, reason = ''): Promise<RunSummary> {
-    const found = await this.#resolve(run);
-    const { final, summary } = found;
-    if (final) throw alreadyFinal(summary);
-    let late: SkeinError | undefined;
-    await this.#writeToRun(found, (number) => ({
-      type: 'cancel',
-      run: number,
-      reason: reason.slice(0, TEXT_LENGTH_MAX),
-    })).catch((error: unknown) => {
-      if (!isSkeinError(error, 'RUN_FINAL')) throw error;
-      late = error;
+  cancel(run: string, reason = '', options: WriteOptions = {}): Promise<Warned<RunSummary>> {
+    return this.#withKey(options, async (key) => {
+      const found = await this.#resolve(run);
+      // The reducer recognises a repeat for a live run, which saves a request to the leader.
+      if (found.final || isLatest(run)) {
+        const earlier = await this.#earlierRun(options, 'cancel', run, found);
+        if (earlier !== undefined) return this.#warned(await this.summary(earlier, STRONG));
+      }
+      if (found.final) throw alreadyFinal(found.summary);
+      const write = writeId(key, ['cancel'], found.runId);
+      let late: SkeinError | undefined;
+      await this.#ofRun(found, (number) =>
+        this.#write({
+          type: 'cancel',
+          run: number,
+          reason: reason.slice(0, TEXT_LENGTH_MAX),
+          write,
+        }),
+      ).catch((error: unknown) => {
+        if (!isSkeinError(error, 'RUN_FINAL')) throw error;
+        late = error;
+      });
+      const now = await this.summary(found.runId, STRONG);
+      // In a cell that records no writes, a first attempt whose answer was lost may have cancelled the run.
+      if (
+        late !== undefined &&
+        (now.phase !== 'cancelled' || (await this.#accepted(options, ['cancel'])) !== null)
+      )
+        throw late;
+      return this.#warned(now);
     });
-    const { summary: now } = await this.#resolve(summary.runId, { consistency: 'strong' });
-    // A first try whose answer was lost with its leader has cancelled the run: the second then finds it final.
-    if (late !== undefined && now.phase !== 'cancelled') throw late;
-    return now;
   }
 
-  pause(run: string, reason = ''): Promise<Paused<RunSummary>> {
-    return this.#pauseRun(run, true, reason);
+  pause(run: string, reason = '', options: WriteOptions = {}): Promise<Paused<RunSummary>> {
+    return this.#pauseRun(run, true, reason.slice(0, TEXT_LENGTH_MAX), options);
   }
 
-  resume(run: string): Promise<Paused<RunSummary>> {
-    return this.#pauseRun(run, false, '');
+  resume(run: string, options: WriteOptions = {}): Promise<Paused<RunSummary>> {
+    return this.#pauseRun(run, false, '', options);
   }
 
-  async #pauseRun(run: string, on: boolean, reason: string): Promise<Paused<RunSummary>> {
-    const found = await this.#resolve(run, { consistency: 'strong' });
-    const { final, summary } = found;
-    if (final) throw alreadyFinal(summary);
-    await this.#writeToRun(found, (number) => ({
-      type: 'pauseRun',
-      run: number,
-      on,
-      reason: reason.slice(0, TEXT_LENGTH_MAX),
-    }));
-    const { summary: now } = await this.#resolve(summary.runId, { consistency: 'strong' });
-    return { ...now, changed: (summary.paused !== null) !== on };
+  #pauseRun(
+    run: string,
+    on: boolean,
+    reason: string,
+    options: WriteOptions,
+  ): Promise<Paused<RunSummary>> {
+    const operation = on ? 'pause' : 'resume';
+    return this.#withKey(options, async (key) => {
+      const found = await this.#resolve(run, STRONG);
+      const earlier = await this.#earlierRun(options, operation, run, found);
+      if (earlier !== undefined)
+        return this.#warned({ ...(await this.summary(earlier, STRONG)), changed: true });
+      if (found.final) throw alreadyFinal(found.summary);
+      const write = writeId(key, [operation], found.runId);
+      await this.#ofRun(found, (number) =>
+        this.#write({ type: 'pauseRun', run: number, on, reason, write }),
+      );
+      const changed = (found.summary.paused !== null) !== on;
+      return this.#warned({ ...(await this.summary(found.runId, STRONG)), changed });
+    });
   }
 
   async queue(options: ReadOptions = {}): Promise<QueueView> {
@@ -180,18 +234,86 @@ export class RuntimeNodeApi implements NodeApi {
     })) as unknown as QueueView;
   }
 
-  pauseQueue(reason = ''): Promise<Paused<QueueView>> {
-    return this.#pauseQueue(true, reason);
+  pauseQueue(reason = '', options: WriteOptions = {}): Promise<Paused<QueueView>> {
+    return this.#pauseQueue(true, reason.slice(0, TEXT_LENGTH_MAX), options);
   }
 
-  resumeQueue(): Promise<Paused<QueueView>> {
-    return this.#pauseQueue(false, '');
+  resumeQueue(options: WriteOptions = {}): Promise<Paused<QueueView>> {
+    return this.#pauseQueue(false, '', options);
   }
 
-  async #pauseQueue(on: boolean, reason: string): Promise<Paused<QueueView>> {
-    const before = await this.queue();
-    await this.#write({ type: 'pauseQueue', on, reason: reason.slice(0, TEXT_LENGTH_MAX) });
-    return { ...(await this.queue()), changed: (before.paused !== null) !== on };
+  #pauseQueue(on: boolean, reason: string, options: WriteOptions): Promise<Paused<QueueView>> {
+    const operation = [on ? 'pauseQueue' : 'resumeQueue'];
+    return this.#withKey(options, async (key) => {
+      const before = await this.queue();
+      const changed = (before.paused !== null) !== on || (await this.#isRepeat(options, operation));
+      await this.#write({ type: 'pauseQueue', on, reason, write: writeId(key, operation) });
+      return this.#warned({ ...(await this.queue()), changed });
+    });
+  }
+
+  listRows(table: string, options: ReadOptions = {}): Promise<RowView[]> {
+    return this.#rows(table, null, options);
+  }
+
+  getRows(table: string, key: string, options: ReadOptions = {}): Promise<RowView[]> {
+    return this.#rows(table, key, options);
+  }
+
+  async #rows(name: string, key: string | null, options: ReadOptions): Promise<RowView[]> {
+    const argument = { table: checkedTable(name), key };
+    try {
+      return (await this.#read('rows', argument, {
+        ...STRONG,
+        ...options,
+      })) as unknown as RowView[];
+    } catch (error) {
+      // A leader of an earlier version does not know the query or the table.
+      const isOld =
+        isSkeinError(error, 'REQUEST_INVALID') || isSkeinError(error, 'VERSION_MISMATCH');
+      throw isOld ? tablesUnavailable() : error;
+    }
+  }
+
+  async putRow(
+    name: string,
+    key: string,
+    value: Json,
+    options: RowOptions = {},
+  ): Promise<RowView[]> {
+    const table = checkedTable(name);
+    const encoded = encodedValue(table, value);
+    if (table === 'drains' && !this.nodes().some(({ nodeId }) => nodeId === key))
+      throw new SkeinError(
+        'NODE_NOT_FOUND',
+        `a key in drains must be the full id of a node, and no node has the id ${JSON.stringify(key.slice(0, 100))}`,
+      );
+    return this.#writeRow(
+      { type: 'put', table, key, row: options.row ?? '', value: encoded },
+      options,
+    );
+  }
+
+  deleteRows(table: string, key: string, options: RowOptions = {}): Promise<RowView[]> {
+    return this.#writeRow({ type: 'delete', table, key, row: options.row ?? '' }, options);
+  }
+
+  #writeRow(
+    request: Extract<WriteRequest, { type: 'put' | 'delete' }>,
+    options: WriteOptions,
+  ): Promise<RowView[]> {
+    const { type, table, key, row } = request;
+    return this.#withKey(options, async (requestKey) => {
+      checkRowAddress(checkedTable(table), key, row);
+      // Another value is another operation, so a reused key cannot swallow it.
+      const operation = [type, table, key, row, type === 'put' ? request.value : ''];
+      await this.#write({ ...request, write: writeId(requestKey, operation) }).catch(
+        (error: unknown) => {
+          throw isSkeinError(error, 'VERSION_MISMATCH') ? tablesUnavailable() : error;
+        },
+      );
+      return this.getRows(table, key);
+    });
   }
 
   async explain(run: string, module: string, signal?: AbortSignal): Promise<ModuleExplanation> {
@@ -333,13 +455,69 @@ export class RuntimeNodeApi implements NodeApi {
     return promise<void>(undefined, (done) => this.#runtime.write(request, done));
   }
 
-  /** Keeps one write id when the request has to be repeated in another cell. */
-  #writeToRun(
-    found: Resolved,
-    request: (number: Resolved['number']) => WriteRequest,
-  ): Promise<void> {
-    const write = this.#runtime.context.newWriteId();
-    return this.#ofRun(found, (number) => this.#write({ ...request(number), write }));
+  /** Performs a write under the caller's key or a new one, and names the key if the outcome is unknown. */
+  async #withKey<T>(options: WriteOptions, perform: (key: string) => Promise<T>): Promise<T> {
+    const requestKey = options.requestKey ?? this.#newKey();
+    try {
+      return await perform(requestKey);
+    } catch (error) {
+      if (!isSkeinError(error) || !UNKNOWN_OUTCOMES.has(error.code)) throw error;
+      throw new SkeinError(
+        error.code,
+        error.message,
+        { ...error.data, requestKey },
+        { cause: error },
+      );
+    }
+  }
+
+  /**
+   * Returns the run id, or '' for another target, of each accepted write with this key and operation.
+   * Returns null if the caller gave no key or the cell records no writes.
+   */
+  async #accepted(
+    { requestKey }: WriteOptions,
+    operation: readonly string[],
+  ): Promise<RunId[] | null> {
+    if (requestKey === undefined) return null;
+    try {
+      return (await this.#read('acceptedWrites', writeId(requestKey, operation), STRONG)) as
+        | RunId[]
+        | null;
+    } catch (error) {
+      // A leader of an earlier version does not know the query.
+      if (isSkeinError(error, 'REQUEST_INVALID')) return null;
+      throw error;
+    }
+  }
+
+  async #isRepeat(options: WriteOptions, operation: readonly string[]): Promise<boolean> {
+    return ((await this.#accepted(options, operation)) ?? []).length > 0;
+  }
+
+  /**
+   * Returns the run that an earlier copy of this request was applied to, if there was one.
+   * @param found the run that `name` leads to now.
+   */
+  async #earlierRun(
+    options: WriteOptions,
+    operation: string,
+    name: string,
+    found: Resolved | undefined,
+  ): Promise<RunId | undefined> {
+    const runs = (await this.#accepted(options, [operation])) ?? [];
+    if (isLatest(name)) return runs.at(-1);
+    const prefix = found?.runId ?? name.trim().toLowerCase();
+    return runs.find((runId) => prefix !== '' && runId.startsWith(prefix));
+  }
+
+  partitionWarning(): PartitionWarning | undefined {
+    return partitionWarning(this.#runtime, this.status(), this.nodes());
+  }
+
+  #warned<T>(answer: T): Warned<T> {
+    const warning = this.partitionWarning();
+    return { ...answer, ...(warning && { warning }) };
   }
 
   async #read(query: string, argument: Json, options: ReadOptions): Promise<Json> {
@@ -471,12 +649,25 @@ export class RuntimeNodeApi implements NodeApi {
     );
   }
 
-  async drain(node: string, on: boolean): Promise<void> {
-    const id = this.#findNode(node);
-    await this.#write({ type: 'drain', node: id, on });
+  drain(node: string, on: boolean, options: WriteOptions = {}): Promise<void> {
+    return this.#withKey(options, (key) => {
+      const id = this.#findNode(node);
+      const write = writeId(key, [on ? 'drain' : 'undrain', id]);
+      return this.#write({ type: 'drain', node: id, on, write });
+    });
   }
 
-  async vouch(text: string, by: string): Promise<void> {
+  /** The write id uses the name as given, because a node that was vouched for may no longer be known. */
+  vouch(node: string, by: string, options: WriteOptions = {}): Promise<void> {
+    const operation = ['vouch', node];
+    return this.#withKey(options, async (key) => {
+      if (await this.#isRepeat(options, operation)) return;
+      const write = writeId(key, operation);
+      await this.#write({ type: 'vouch', node: this.#findAbsentNode(node), by, write });
+    });
+  }
+
+  #findAbsentNode(text: string): NodeId {
     const state = this.#runtime.replica?.state;
     const absent = (state === undefined ? [] : absentNodes(state)).map((nodeId) => ({
       nodeId,
@@ -485,12 +676,24 @@ export class RuntimeNodeApi implements NodeApi {
     const found = absent.filter(
       ({ nodeId, name }) => name === text || nodeId === text || nodeId.endsWith(text),
     );
-    const id = found.length === 1 ? found[0]!.nodeId : this.#findNode(text);
-    await this.#write({ type: 'vouch', node: id, by });
+    return found.length === 1 ? found[0]!.nodeId : this.#findNode(text);
   }
 
-  async recoverCluster(): Promise<void> {
-    await promise<void>(undefined, (done) => this.#runtime.recoverCluster(done));
+  recoverCluster(options: WriteOptions = {}): Promise<void> {
+    return this.#withKey(options, async (key) => {
+      const write = writeId(key, ['recover']);
+      if (write === this.#takeoverWrite) return;
+      const takesOver = this.#runtime.phase === 'stalled';
+      await promise<void>(undefined, (done) => this.#runtime.recoverCluster(done, write));
+      if (!takesOver) return;
+      this.#takeoverWrite = write;
+      // A takeover is no log command. Deleting a key that cannot exist records its write id for the
+      // other nodes. If that fails, a repeat through one of them is refused and changes nothing.
+      this.#runtime.write(
+        { type: 'delete', table: 'pauses', key: '', row: '', write },
+        () => undefined,
+      );
+    });
   }
 
   #findNode(text: string): NodeId {
@@ -514,7 +717,13 @@ export class RuntimeNodeApi implements NodeApi {
   }
 
   leave(options: { readonly now?: boolean } = {}): Promise<void> {
-    return new Promise((resolve) => this.#runtime.leave(options.now === true, resolve));
+    const { context } = this.#runtime;
+    return new Promise((resolve) => {
+      if (context.stopped) return resolve();
+      // Of several calls only the first to finish is called back, because it stops the node.
+      context.onStop(resolve);
+      this.#runtime.leave(options.now === true, resolve);
+    });
   }
 
   asOf(): number | undefined {

@@ -3,7 +3,7 @@ import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type { NodeLossJson } from '../io/http/cluster-views.ts';
 import { AddMachine } from './add-machine.tsx';
-import { get, tell } from './api.ts';
+import { get } from './api.ts';
 import { nodes, runs, status } from './cluster.ts';
 import { isHere, MachineHead, type Machine } from './machine-head.tsx';
 import { MachineUse } from './machine-use.tsx';
@@ -11,6 +11,7 @@ import { MachineWork } from './machine-work.tsx';
 import { Link } from './parts.tsx';
 import { query, setQuery } from './route.ts';
 import { duration } from './words.ts';
+import { write } from './writes.tsx';
 
 /** Each machine is asked about so often; many of them less often, so that it stays at ten requests a second. */
 const LOOK_MS = 2000;
@@ -78,7 +79,7 @@ function Apart() {
   if (apart === undefined) return null;
   const say = async (path: string): Promise<void> => {
     try {
-      await tell(path);
+      await write(path);
       fault.value = '';
     } catch (error) {
       fault.value = error instanceof Error ? error.message : String(error);
@@ -149,7 +150,7 @@ function Details({ node, everyMs }: { node: Machine; everyMs: number }) {
   const fault = useSignal('');
   const drain = async (): Promise<void> => {
     try {
-      await tell(`nodes/${nodeId}:${state === 'draining' ? 'undrain' : 'drain'}`);
+      await write(`nodes/${nodeId}:${state === 'draining' ? 'undrain' : 'drain'}`);
       fault.value = '';
     } catch (error) {
       fault.value = error instanceof Error ? error.message : String(error);

@@ -9,6 +9,7 @@ import { Now } from './now.tsx';
 import { path } from './route.ts';
 import { Run } from './run.tsx';
 import { Top } from './top.tsx';
+import { PartitionWarning } from './writes.tsx';
 // Late parts share them. From here they come at once, and not after the part that needs them.
 import './canvas.ts';
 import './machine-head.tsx';
@@ -25,6 +26,7 @@ function Page() {
   return (
     <div class={isSilent.value ? 'old' : ''}>
       <Top />
+      <PartitionWarning />
       {isLockedOut.value ? <Login /> : <View />}
       {overlay.value === '' ? null : <OverlayPart>{({ Overlay }) => <Overlay />}</OverlayPart>}
     </div>

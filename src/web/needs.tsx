@@ -3,12 +3,12 @@ import { signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import type { RunSummaryJson } from '../io/http/run-views.ts';
 import { useAnswer } from './answer.ts';
-import { tell } from './api.ts';
 import { nodes, now, runs, status } from './cluster.ts';
 import { isHere } from './machine-head.tsx';
 import { Link } from './parts.tsx';
 import { go } from './route.ts';
 import { amount, bytes, duration, grouped } from './words.ts';
+import { write } from './writes.tsx';
 
 const WAITS_EVERY_MS = 5000;
 const FAILED_SHOWN_MS = 3_600_000;
@@ -21,7 +21,7 @@ const refused = signal('');
 async function act(path: string, body?: unknown): Promise<void> {
   refused.value = '';
   try {
-    const answer = (await tell(path, body)) as { readonly runId?: string };
+    const answer = (await write(path, body)) as { readonly runId?: string };
     if (path.endsWith(':rerun')) go(`/runs/${answer.runId}`);
   } catch (error) {
     refused.value = error instanceof Error ? error.message : String(error);

@@ -3,10 +3,10 @@ import { useSignal } from '@preact/signals';
 import type { TargetedSubmitEvent } from 'preact';
 import type { QueueExplanationJson, QueueJson } from '../io/http/queue-views.ts';
 import { useAnswer } from './answer.ts';
-import { tell } from './api.ts';
 import { now } from './cluster.ts';
 import { Link, Worded } from './parts.tsx';
 import { ago, amount, duration, grouped } from './words.ts';
+import { write } from './writes.tsx';
 
 const LOOK_MS = 2000;
 const RUNS_SHOWN = 5;
@@ -40,8 +40,8 @@ function Pause({ queue: { paused }, changed }: { queue: QueueJson; changed: () =
     const reason = field?.value.trim() ?? '';
     try {
       await (paused === null
-        ? tell('queue:pause', reason === '' ? {} : { reason })
-        : tell('queue:resume'));
+        ? write('queue:pause', reason === '' ? {} : { reason })
+        : write('queue:resume'));
       fault.value = '';
       changed();
     } catch (error) {
@@ -205,7 +205,7 @@ function PausedRuns({ queue, changed }: { queue: QueueJson; changed: () => void 
             </span>
             <button
               type="button"
-              onClick={() => void tell(`runs/${runId}:resume`).then(changed, () => undefined)}
+              onClick={() => void write(`runs/${runId}:resume`).then(changed, () => undefined)}
             >
               Go on
             </button>

@@ -2,7 +2,6 @@
 import { signal } from '@preact/signals';
 import { useLayoutEffect, useMemo } from 'preact/hooks';
 import type { RunSummaryJson } from '../io/http/run-views.ts';
-import { tell } from './api.ts';
 import { useAnswer } from './answer.ts';
 import { now } from './cluster.ts';
 import { Lines } from './log-lines.tsx';
@@ -16,6 +15,7 @@ import { changes, currentModel, openRun, problem, watchRun } from './run-store.t
 import { groupName, stepsOf } from './steps.ts';
 import { late } from './late.tsx';
 import { amount, grouped, lengthOf } from './words.ts';
+import { write } from './writes.tsx';
 
 /** Lines of a failure that are seen without a click. */
 const LAST_WORDS = 10;
@@ -274,6 +274,7 @@ let asked = '';
 
 function Actions({ run, cleansUp }: { run: RunSummaryJson; cleansUp: boolean }) {
   const { runId, finishedAt, phase, paused } = run;
+  const cancelText = cleansUp || cancelled.value === runId ? 'Cancel the clean-up, too' : 'Cancel';
   const act =
     (verb: string, body?: unknown) =>
     async (event: MouseEvent): Promise<void> => {
@@ -282,7 +283,7 @@ function Actions({ run, cleansUp }: { run: RunSummaryJson; cleansUp: boolean }) 
       asked = runId;
       refused.value = '';
       try {
-        const answer = (await tell(`runs/${runId}:${verb}`, body)) as RunSummaryJson;
+        const answer = (await write(`runs/${runId}:${verb}`, body, cancelText)) as RunSummaryJson;
         if (verb === 'rerun') go(`/runs/${answer.runId}`);
         if (verb === 'cancel' && answer.finishedAt === null) cancelled.value = runId;
       } catch (error) {
@@ -304,7 +305,7 @@ function Actions({ run, cleansUp }: { run: RunSummaryJson; cleansUp: boolean }) 
             </button>
           )}
           <button type="button" class="danger" onClick={act('cancel')}>
-            {cleansUp || cancelled.value === runId ? 'Cancel the clean-up, too' : 'Cancel'}
+            {cancelText}
           </button>
         </>
       ) : (

@@ -262,3 +262,16 @@ test('a request is repeated after a 429 only if the node marks it as retryable',
   });
   await assert.rejects(new Client({ endpoints: () => [busy], patienceMs: 0 }).post('/x'), /1 left/);
 });
+
+test('a blob is not removed from a second node when the answer of the first is lost', async (t) => {
+  const broken = await serve(t, (request) => void request.socket.destroy());
+  let asked = 0;
+  const second = await serve(t, (request, response) => {
+    asked++;
+    ok(request, response);
+  });
+  await assert.rejects(new Client({ endpoints: () => [broken, second] }).remove('/x'));
+  assert.equal(asked, 0);
+  await new Client({ endpoints: () => [dead, second] }).remove('/x');
+  assert.equal(asked, 1);
+});

@@ -160,16 +160,19 @@ test('a cancel whose answer was lost with the leader is a cancel; of a run that 
       { number: 5, final: true, summary: { phase } },
     ];
     const runtime = {
+      context: { ports: { clock: { wall: () => 0 }, random: { bytes: () => new Uint8Array(10) } } },
       read: (
         _query: string,
         _argument: Json,
         _strong: boolean,
         done: (error: undefined, answer: unknown) => void,
       ) => done(undefined, seen.shift()),
-      cancelRun: (_run: number, _reason: string, done: (error: SkeinError) => void) =>
+      write: (_request: unknown, done: (error: SkeinError) => void) =>
         done(new SkeinError('RUN_FINAL', 'the second try finds it so')),
     };
-    const cancel = new RuntimeNodeApi(runtime as unknown as NodeRuntime).cancel('run');
+    const api = new RuntimeNodeApi(runtime as unknown as NodeRuntime);
+    api.partitionWarning = () => undefined;
+    const cancel = api.cancel('run');
     if (phase === 'cancelled') assert.equal((await cancel).phase, phase);
     else await assert.rejects(cancel, code('RUN_FINAL'));
   }

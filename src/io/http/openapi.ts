@@ -9,9 +9,11 @@ type Schema = Readonly<Record<string, unknown>>;
 /** What may stand for each parameter of a path. */
 const examples: Readonly<Record<string, string>> = {
   cid: CID_EXAMPLE,
+  key: 'queue',
   module: 'encode[3]',
   node: 'anser',
   run: 'ab3d',
+  table: 'pauses',
   upload: 'film-2026-03-01',
 };
 

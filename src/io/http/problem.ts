@@ -1,5 +1,5 @@
 /** RFC 9457 problem documents: every answer that is not a success has this form. */
-import { hintOf } from '../../error-hints.ts';
+import { hintOf, unknownOutcomeHint } from '../../error-hints.ts';
 import { SkeinError, errorCodes, isSkeinError, type ErrorCode } from '../../errors.ts';
 import type { z } from 'zod';
 import { PROBLEMS_MAX } from './limits.ts';
@@ -71,7 +71,7 @@ function skeinProblem(error: SkeinError): Problem {
   const status =
     typeof error.data['status'] === 'number' ? error.data['status'] : (statuses[error.code] ?? 500);
   const problems = error.data['problems'];
-  const hint = typeof error.data['hint'] === 'string' ? error.data['hint'] : hintOf(error.code);
+  const hint = hintFor(error);
   return {
     type: `urn:skein:error:${error.code.toLowerCase().replaceAll('_', '-')}`,
     title: errorCodes[error.code],
@@ -82,6 +82,15 @@ function skeinProblem(error: SkeinError): Problem {
     ...(error.data['retryable'] === true ? { retryable: true } : {}),
     ...(Array.isArray(problems) ? { problems: problems.slice(0, PROBLEMS_MAX) } : {}),
   };
+}
+
+function hintFor({ code, data: { hint, requestKey } }: SkeinError): string {
+  if (typeof hint === 'string') return hint;
+  if (statuses[code] !== 503 || typeof requestKey !== 'string') return hintOf(code);
+  return unknownOutcomeHint(
+    code,
+    `Repeat it with the header Idempotency-Key: ${requestKey} to apply it only once.`,
+  );
 }
 
 /** Errors that fastify itself throws while it reads a request. */

@@ -18,6 +18,7 @@ import {
   runSummaryShape,
 } from './run-views.ts';
 import { count, itemTitle, pauseSchema, presentPause, time, timeText } from './view-parts.ts';
+import { warningShape } from './writes.ts';
 
 const reasonCodes = [
   'needs',
@@ -206,10 +207,10 @@ const changed = z.boolean().meta({ description: 'false: it was so already' });
 
 export const queueSchema = z.strictObject(queueShape).meta({ id: 'Queue' });
 export const queuePausedSchema = z
-  .strictObject({ ...queueShape, changed })
+  .strictObject({ ...queueShape, changed, ...warningShape })
   .meta({ id: 'QueuePaused' });
 export const runPausedSchema = z
-  .strictObject({ ...runSummaryShape, changed })
+  .strictObject({ ...runSummaryShape, changed, ...warningShape })
   .meta({ id: 'RunPaused' });
 
 export type QueueExplanationJson = z.infer<typeof queueExplanationSchema>;

@@ -76,7 +76,7 @@ type Handler<O extends Operation, P extends string> = (
  */
 export function route<const P extends string, const O extends Operation>(
   app: FastifyInstance,
-  method: 'GET' | 'POST' | 'DELETE',
+  method: 'GET' | 'POST' | 'PUT' | 'DELETE',
   path: P,
   operation: O,
   handler: Handler<O, P>,

@@ -1,10 +1,13 @@
 /** The cluster: status, nodes, drain, health. */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { SkeinError } from '../../errors.ts';
-import type { ClusterStatus, NodeApi, NodeView } from '../../runtime/api.ts';
+import type { ClusterStatus, NodeApi, NodeView, WriteOptions } from '../../runtime/api.ts';
 import { route, verbs } from './route.ts';
 import { readyQuerySchema, vouchBodySchema } from './schemas.ts';
 import * as view from './cluster-views.ts';
+import { keyHeader, keyOf, warningShape, withWarning } from './writes.ts';
+
+const drainedSchema = view.nodeViewSchema.extend(warningShape).meta({ id: 'NodeDrained' });
 
 /** Answered without a token, so that load balancers and container engines can probe them. */
 export const healthPaths: readonly string[] = [
@@ -104,32 +107,42 @@ export function clusterRoutes(
     async ({ params: { node } }) =>
       view.presentLoss(await api.nodeLoss(findNode(api.nodes(), node).nodeId)),
   );
+  writeRoutes(app, api, httpUrl);
+  healthRoutes(app, { api, isAdmitted });
+}
+
+function writeRoutes(app: FastifyInstance, api: NodeApi, httpUrl: () => string): void {
   const verb = verbs(app, '/api/v1/nodes/:node');
-  const drain = async (node: string, on: boolean): Promise<view.NodeJson> => {
+  const drain = async (
+    node: string,
+    on: boolean,
+    options: WriteOptions,
+  ): Promise<view.NodeJson> => {
     const { nodeId } = findNode(api.nodes(), node);
-    await api.drain(nodeId, on);
-    return view.presentNode(findNode(api.nodes(), nodeId));
+    await api.drain(nodeId, on, options);
+    return withWarning(api, view.presentNode(findNode(api.nodes(), nodeId)));
   };
   verb(
     'drain',
-    { summary: 'Give the node no further modules', answer: view.nodeViewSchema },
-    ({ params: { node } }) => drain(node, true),
+    { summary: 'Give the node no further modules', headers: keyHeader, answer: drainedSchema },
+    ({ params: { node }, headers }) => drain(node, true, keyOf(headers)),
   );
   verb(
     'undrain',
-    { summary: 'Give the node modules again', answer: view.nodeViewSchema },
-    ({ params: { node } }) => drain(node, false),
+    { summary: 'Give the node modules again', headers: keyHeader, answer: drainedSchema },
+    ({ params: { node }, headers }) => drain(node, false, keyOf(headers)),
   );
   verb(
     'vouch',
     {
       summary:
         'Say that a node out of reach is off: what only one may execute waits for it no more',
+      headers: keyHeader,
       body: vouchBodySchema,
       answer: view.statusSchema,
     },
-    async ({ params: { node }, body }) => {
-      await api.vouch(node, body?.by ?? 'somebody');
+    async ({ params: { node }, headers, body }) => {
+      await api.vouch(node, body?.by ?? 'somebody', keyOf(headers));
       return view.presentStatus(api.status(), httpUrl());
     },
   );
@@ -137,14 +150,14 @@ export function clusterRoutes(
     'recover',
     {
       summary: 'Go on with all runs without those who are out of reach',
+      headers: keyHeader,
       answer: view.statusSchema,
     },
-    async () => {
-      await api.recoverCluster();
+    async ({ headers }) => {
+      await api.recoverCluster(keyOf(headers));
       return view.presentStatus(api.status(), httpUrl());
     },
   );
-  healthRoutes(app, { api, isAdmitted });
 }
 
 function healthRoutes(

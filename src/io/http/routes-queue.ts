@@ -11,6 +11,7 @@ import {
 } from './queue-views.ts';
 import { route, verbs } from './route.ts';
 import { reasonBodySchema, runQuerySchema } from './schemas.ts';
+import { keyHeader, keyOf, withWarning } from './writes.ts';
 
 export function queueRoutes(app: FastifyInstance, api: NodeApi): void {
   route(
@@ -39,12 +40,17 @@ export function queueRoutes(app: FastifyInstance, api: NodeApi): void {
     'pause',
     {
       summary: 'Execute nothing new in the whole cluster; what is under way goes on',
+      headers: keyHeader,
       body: reasonBodySchema,
       answer: queuePausedSchema,
     },
-    async ({ body }) => presentQueuePaused(await api.pauseQueue(body?.reason)),
+    async ({ headers, body }) =>
+      withWarning(api, presentQueuePaused(await api.pauseQueue(body?.reason, keyOf(headers)))),
   );
-  verb('resume', { summary: 'Go on', answer: queuePausedSchema }, async () =>
-    presentQueuePaused(await api.resumeQueue()),
+  verb(
+    'resume',
+    { summary: 'Go on', headers: keyHeader, answer: queuePausedSchema },
+    async ({ headers }) =>
+      withWarning(api, presentQueuePaused(await api.resumeQueue(keyOf(headers)))),
   );
 }

@@ -1,6 +1,6 @@
 /** Runs: list, look at, cancel, follow. */
 import type { FastifyInstance, FastifyReply } from 'fastify';
-import type { z } from 'zod';
+import * as z from 'zod';
 import type { RunId } from '../../core/lib/ids.ts';
 import type { Json, RunSpec } from '../../core/cell/types.ts';
 import { SkeinError } from '../../errors.ts';
@@ -17,7 +17,6 @@ import {
   allEventsQuerySchema,
   eventsQuerySchema,
   reasonBodySchema,
-  requestKeySchema,
   rerunBodySchema,
   runEventsQuerySchema,
   runQuerySchema,
@@ -26,6 +25,16 @@ import {
 } from './schemas.ts';
 import * as eventView from './event-views.ts';
 import * as runView from './run-views.ts';
+import { keyHeader, keyOf, warningShape, withWarning } from './writes.ts';
+
+const cancelledSchema = z
+  .strictObject({ ...runView.runSummaryShape, ...warningShape })
+  .meta({ id: 'RunCancelled' });
+
+const removedSchema = z.union([
+  runView.runSummarySchema,
+  z.strictObject({ runId: z.string() }).meta({ description: 'The answer to a repeated request' }),
+]);
 
 interface RunRoutesInit {
   readonly api: NodeApi;
@@ -66,8 +75,11 @@ export function runRoutes(app: FastifyInstance, init: RunRoutesInit): void {
     app,
     'DELETE',
     '/api/v1/runs/:run',
-    { summary: 'Forget a finished run on all nodes', answer: runView.runSummarySchema },
-    async ({ params: { run } }) => runView.presentSummary(await api.remove(run)),
+    { summary: 'Forget a finished run on all nodes', headers: keyHeader, answer: removedSchema },
+    async ({ params: { run }, headers }) => {
+      const removed = await api.remove(run, keyOf(headers));
+      return 'phase' in removed ? runView.presentSummary(removed) : removed;
+    },
   );
   detailRoutes(app, api);
   eventRoutes(app, api, new RunStreams(api, streams, new Standing(api, httpUrl)));
@@ -77,29 +89,37 @@ function runVerbs(app: FastifyInstance, { api, again }: RunRoutesInit): void {
   const verb = verbs(app, '/api/v1/runs/:run');
   verb(
     'cancel',
-    { summary: 'Cancel a run', body: reasonBodySchema, answer: runView.runSummarySchema },
-    async ({ params: { run }, body }) =>
-      runView.presentSummary(await api.cancel(run, body?.reason)),
+    {
+      summary: 'Cancel a run',
+      headers: keyHeader,
+      body: reasonBodySchema,
+      answer: cancelledSchema,
+    },
+    async ({ params: { run }, headers, body }) =>
+      withWarning(api, runView.presentSummary(await api.cancel(run, body?.reason, keyOf(headers)))),
   );
   verb(
     'pause',
     {
       summary: 'Execute nothing new of a run; what is under way goes on',
+      headers: keyHeader,
       body: reasonBodySchema,
       answer: queue.runPausedSchema,
     },
-    async ({ params: { run }, body }) => queue.presentRunPaused(await api.pause(run, body?.reason)),
+    async ({ params: { run }, headers, body }) =>
+      withWarning(api, queue.presentRunPaused(await api.pause(run, body?.reason, keyOf(headers)))),
   );
   verb(
     'resume',
-    { summary: 'Go on with a paused run', answer: queue.runPausedSchema },
-    async ({ params: { run } }) => queue.presentRunPaused(await api.resume(run)),
+    { summary: 'Resume a paused run', headers: keyHeader, answer: queue.runPausedSchema },
+    async ({ params: { run }, headers }) =>
+      withWarning(api, queue.presentRunPaused(await api.resume(run, keyOf(headers)))),
   );
   verb(
     'rerun',
     {
       summary: 'Run a finished run once more, as a new run',
-      headers: { 'Idempotency-Key': requestKeySchema },
+      headers: keyHeader,
       body: rerunBodySchema,
       answer: runView.acceptedSchema,
       status: 202,
@@ -257,13 +277,6 @@ async function listRuns(
     ...(consistency !== undefined && { consistency }),
   });
   return presentRunList(found, byName);
-}
-
-export function keyOf(headers: { readonly 'Idempotency-Key': string | undefined }): {
-  readonly requestKey?: string;
-} {
-  const { 'Idempotency-Key': key } = headers;
-  return key === undefined ? {} : { requestKey: key.replaceAll('"', '') };
 }
 
 export function accepted(reply: FastifyReply, answer: SubmitAnswer): runView.AcceptedJson {

@@ -8,10 +8,11 @@ import type { CompileText } from '../submissions/compile-text.ts';
 import { readSubmission } from '../submissions/read.ts';
 import { pipelineCheckSchema, type PipelineCheckJson } from './pipeline-views.ts';
 import { route } from './route.ts';
-import { accepted, keyOf } from './routes-runs.ts';
-import { pipelineBodySchema, requestKeySchema, submitBodySchema } from './schemas.ts';
+import { accepted } from './routes-runs.ts';
+import { pipelineBodySchema, submitBodySchema } from './schemas.ts';
 import { acceptedSchema } from './run-views.ts';
 import { SubmissionBodies } from './submission-bodies.ts';
+import { keyHeader, keyOf } from './writes.ts';
 
 /** @param body is gone after this. */
 export type CheckPipeline = (
@@ -47,7 +48,7 @@ export function submitRoutes(scope: FastifyInstance, init: SubmitRoutesInit): vo
     '/api/v1/runs',
     {
       summary: 'Submit a run',
-      headers: { 'Idempotency-Key': requestKeySchema },
+      headers: keyHeader,
       body: submitBodySchema,
       readsBody: true,
       answer: acceptedSchema,

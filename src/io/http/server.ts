@@ -29,6 +29,7 @@ import { readSubmission } from '../submissions/read.ts';
 import { runRoutes } from './routes-runs.ts';
 import { tellAge } from './staleness.ts';
 import { specRoutes } from './routes-spec.ts';
+import { tableRoutes } from './routes-tables.ts';
 import { submissionAgain } from './run-origin.ts';
 import { submitRoutes, type CheckPipeline } from './routes-submit.ts';
 
@@ -133,6 +134,7 @@ export function buildServer(init: HttpInit): FastifyInstance {
   fileRoutes(app, init.api, init.blobs);
   specRoutes(app, init.api, init.blobs);
   queueRoutes(app, init.api);
+  tableRoutes(app, init.api);
   metricsRoute(app, { api: init.api, blobs: init.blobs, version: init.version });
   const admits = (request: FastifyRequest): Promise<boolean> => isAdmitted(request, guardInit);
   clusterRoutes(app, { api: init.api, httpUrl, joinCommands, isAdmitted: admits });

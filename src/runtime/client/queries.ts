@@ -30,6 +30,7 @@ import { listOfRuns } from './run-list.ts';
 import { runTable } from './run-table.ts';
 import { listRows } from './tables.ts';
 import { listRuns, moduleView, nodeWork, runSummary, runViewInSlices } from './views.ts';
+import { acceptedWrites } from './write-ids.ts';
 
 export const RUNS_LISTED_MAX = 10_000;
 
@@ -169,6 +170,10 @@ function answerAtOnce(
       const rows = listRows(state, argument);
       return rows instanceof SkeinError ? rows : plain(rows);
     }
+    case 'acceptedWrites':
+      return typeof argument === 'string'
+        ? acceptedWrites(state, argument)
+        : new SkeinError('REQUEST_INVALID', 'writes are looked up by a prefix of their id');
     case 'queue':
       return plain(queueView(state, context().now ?? 0));
     case 'blobNeeds': {

@@ -1,20 +1,18 @@
 /** Reads the replicated tables for clients. Writes are the requests `put` and `delete`. */
+import { TABLES_LEVEL } from '../../core/cell/level.ts';
 import type { CellState } from '../../core/cell/state.ts';
 import { decodeValue } from '../../core/cell/tables/values.ts';
 import type { Json } from '../../core/cell/types.ts';
 import { isTableName, tableNames, type TableName } from '../../records/tables.ts';
 import { SkeinError } from '../../errors.ts';
+import type { RowView } from '../api.ts';
 
-export interface RowView {
-  readonly table: string;
-  readonly key: string;
-  /** Tells rows apart that have the same key, because two sides of a partition each created one. */
-  readonly id: string;
-  /** Wall ms; 0 if the row was migrated from a version that did not record it. */
-  readonly createdAt: number;
-  readonly value: Json;
-  /** The values of concurrent edits that lost a merge. The next write clears them. */
-  readonly conflicts: readonly Json[];
+export function tablesUnavailable(): SkeinError {
+  return new SkeinError(
+    'VERSION_MISMATCH',
+    `replicated tables need protocol level ${TABLES_LEVEL}, which the cluster has not reached`,
+    { hint: 'Upgrade all nodes, or wait a few seconds if the cluster has just started.' },
+  );
 }
 
 /** Answers the query `rows`. @param argument `{ table, key? }` */
@@ -25,6 +23,7 @@ export function listRows(state: CellState, argument: Json): RowView[] | SkeinErr
       'REQUEST_INVALID',
       `there is no table ${JSON.stringify(table)}; tables: ${tableNames.join(', ')}`,
     );
+  if (state.level < TABLES_LEVEL) return tablesUnavailable();
   const keys = typeof key === 'string' ? [key] : [...state.tables[table].rows.keys()].sort();
   return keys.flatMap((one) => rowViews(state, table, one));
 }

@@ -1,0 +1,52 @@
+/** Names the nodes that may not learn of a write until a partition ends. */
+import type { NodeId } from '../../core/lib/ids.ts';
+import type { ClusterStatus, NodeView, PartitionWarning } from '../api.ts';
+import type { NodeRuntime } from '../node-runtime.ts';
+
+/** Nodes that the message names. The list in the warning is complete. */
+const NAMES_SHOWN_MAX = 10;
+
+export function partitionWarning(
+  runtime: NodeRuntime,
+  status: ClusterStatus,
+  views: readonly NodeView[],
+): PartitionWarning | undefined {
+  const names = new Map<NodeId, string>();
+  for (const { nodeId, name } of status.apart?.nodes ?? []) names.set(nodeId, name);
+  const members = new Set([...status.voters, ...status.standbys].map(({ nodeId }) => nodeId));
+  for (const view of views) {
+    members.delete(view.nodeId);
+    if (mayContinueAlone(runtime, view)) names.set(view.nodeId, view.name);
+  }
+  // A node that started during the partition knows the other members only from its log.
+  for (const nodeId of members)
+    if (runtime.host.isMember && !runtime.context.isThere(nodeId))
+      names.set(nodeId, runtime.replica?.state.nodeNames.get(nodeId) ?? nodeId.slice(-8));
+  if (names.size === 0) return undefined;
+  const nodes = Array.from(names, ([nodeId, name]) => ({ nodeId, name }));
+  return { nodes, message: messageOf([...names.values()]) };
+}
+
+/** Any node that may vote counts, because the leader replaces an unreachable member, which keeps its log. */
+function mayContinueAlone(runtime: NodeRuntime, { nodeId, state, lastSeenMs }: NodeView): boolean {
+  const { discovery, context, host } = runtime;
+  const beacon = discovery.node(nodeId)?.beacon;
+  if (beacon === undefined || beacon.stopping || !beacon.votes || beacon.cell === null)
+    return false;
+  // A node that took over stays on the other side until the merge, even if it is reachable again.
+  const { id, former = [] } = beacon.cell;
+  if (id !== runtime.cell && former.some((cell) => cell.id === runtime.cell)) return true;
+  if (state !== 'draining') return state !== 'alive';
+  // The state of a drained node hides that it is suspect.
+  return lastSeenMs > discovery.silentMs || (host.isMember && !context.isThere(nodeId));
+}
+
+function messageOf(names: readonly string[]): string {
+  const more = names.length - NAMES_SHOWN_MAX;
+  const list = names.slice(0, NAMES_SHOWN_MAX).join(', ') + (more > 0 ? ` and ${more} more` : '');
+  const subject = names.length === 1 ? `Node ${list} is` : `Nodes ${list} are`;
+  return (
+    `${subject} on the other side of a partition or offline, and may still run work without ` +
+    'knowing of this change. After the merge, the change applies to whatever has not yet run.'
+  );
+}
