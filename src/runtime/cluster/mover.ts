@@ -57,8 +57,8 @@ export class Mover {
   #sent:
     | { readonly from: CellId; readonly to: CellId; readonly runs: Map<RunNumber, LogIndex> }
     | undefined;
-  /** The senior cell is out of sight, and nobody here moves there. */
-  #lonelySince: number | undefined;
+  /** Since when the cell has been marked as moving with no attempt in progress. */
+  #idleSince: number | undefined;
 
   constructor(context: NodeContext, hooks: MoverHooks) {
     this.#context = context;
@@ -100,6 +100,7 @@ export class Mover {
       wanted: () => !this.#context.stopped && this.#hooks.leader() === leader,
       done: (moved) => {
         this.#leader = undefined;
+        this.#idleSince = undefined;
         if (!moved) this.#attempts.pause();
       },
     });
@@ -114,10 +115,12 @@ export class Mover {
       this.#attempts.watch(this.#hooks.envoy.bytesLeft());
     if (leader === undefined || movingTo === '' || isClosed || this.#leader === leader) return;
     const senior = this.#hooks.leaderOf(movingTo);
-    if (senior !== undefined) return this.sighted(senior);
-    this.#lonelySince ??= this.#context.now();
-    if (this.#context.now() - this.#lonelySince < AGAIN_MS) return;
-    this.#lonelySince = undefined;
+    if (senior !== undefined) this.sighted(senior);
+    // A moving cell starts nothing, so it must not wait out the pauses between failed attempts.
+    if (this.#leader === leader || this.#hooks.envoy.hasLargeRequest()) return;
+    this.#idleSince ??= this.#context.now();
+    if (this.#context.now() - this.#idleSince < AGAIN_MS) return;
+    this.#idleSince = undefined;
     this.#takeBack(leader, () => undefined);
   }
 
