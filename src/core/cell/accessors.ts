@@ -92,9 +92,10 @@ export function cancelledFor({ phase, reason, flow }: RunRecord): string | undef
   return flow?.ending?.cancelled === true ? flow.ending.reason : undefined;
 }
 
-/** Whether an effectful module of a live run has started. */
-export function hasEffects({ modules }: RunRecord): boolean {
-  return modules.some(
-    (module) => specOf(module).effectful && module.fence + module.acceptedFence !== 0,
+/** Whether an effectful module of the run has started. */
+export function hasEffects(run: RunRecord, { modules }: RunRecord['spec'] = run.spec): boolean {
+  return run.modules.some(
+    ({ template, fence, acceptedFence }) =>
+      modules[template]?.effectful === true && fence + acceptedFence !== 0,
   );
 }

@@ -149,7 +149,9 @@ function holdsAgain({ condition }: ModuleSpec, before: RunRecord): boolean {
 /** What is known to be lost is made again at once, unless it touches the world outside. */
 function isWhole(state: CellState, module: ModuleRecord, { effectful }: ModuleSpec): boolean {
   const { phase, outcome, holders } = module;
-  if (state.level >= TABLES_LEVEL && !effectful && isOutdated(module)) return false;
+  // An outdated item may belong to another list, and then its work is still to do.
+  const mayRepeat = !effectful || module.item !== -1;
+  if (state.level >= TABLES_LEVEL && mayRepeat && isOutdated(module)) return false;
   if (phase !== 'succeeded' || outcome === null || outcome.valuesCut === true) return false;
   return outcome.files === undefined || holders.length > 0 || effectful;
 }

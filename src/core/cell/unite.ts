@@ -12,6 +12,7 @@ import { keepHolders } from './copies.ts';
 import { endModule, expandAs, failList, moduleEvent } from './finish.ts';
 import { valuesBytes } from './summary.ts';
 import { itemsOf, producersOf } from './foreach.ts';
+import { TABLES_LEVEL } from './level.ts';
 import { dropClaim, editModule, keepPast, setOutcome } from './mutate.ts';
 import { topologicalOrder } from './needs.ts';
 import { isFinal, isRunFinal, type CellState, type ModuleRecord, type RunRecord } from './state.ts';
@@ -28,7 +29,7 @@ export function takeResults(
   const isSame = (template: number): boolean => {
     const known = same.get(template);
     if (known !== undefined) return known;
-    const answer = sameResults(own, other, template);
+    const answer = sameResults(state, own, other, template);
     same.set(template, answer);
     return answer;
   };
@@ -65,7 +66,26 @@ function takeItems(
   } else if (ours.count !== theirs.count && specOf(template).effectful) {
     const message = `its list has ${ours.count} items, and had ${theirs.count} where the cluster was in two parts; some of those were executed`;
     failList(state, template, message, events);
+  } else if (specOf(template).effectful && hasOtherList(state, template, other)) {
+    const message =
+      'the two sides of a partition computed different lists, and items of the other list were executed';
+    failList(state, template, message, events);
   }
+}
+
+/** Whether the two sides iterate over lists that differ, or that can no longer be compared. */
+function hasOtherList(state: CellState, template: ModuleRecord, other: RunRecord): boolean {
+  const { source } = specOf(template).foreach!;
+  if (state.level < TABLES_LEVEL || !('module' in source)) return false;
+  const listText = ({ outcome }: ModuleRecord): string =>
+    jsonText(
+      JSON.parse(JSON.stringify([outcome?.values[source.output], outcome?.files?.[source.output]])),
+    );
+  for (const [ours, theirs] of pairs(template.run, other, source.module)) {
+    if (ours.acceptedFence === theirs.acceptedFence) continue;
+    if (theirs.outcome?.valuesCut === true || listText(ours) !== listText(theirs)) return true;
+  }
+  return false;
 }
 
 /**
@@ -116,10 +136,17 @@ export function* pairs(
     yield [own.modules[ours.first + item]!, other.modules[theirs.first + item]!];
 }
 
-export function sameResults(own: RunRecord, other: RunRecord, template: number): boolean {
+export function sameResults(
+  state: CellState,
+  own: RunRecord,
+  other: RunRecord,
+  template: number,
+): boolean {
   const ours = own.modules[template]!;
   const theirs = other.modules[template]!;
   if (!isFinal(ours.phase) || ours.phase !== theirs.phase) return false;
+  const sameLength = own.expansions.get(template)?.count === other.expansions.get(template)?.count;
+  if (state.level >= TABLES_LEVEL && !sameLength) return false;
   for (const [one, another] of pairs(own, other, template))
     if (one.phase !== another.phase || resultText(one) !== resultText(another)) return false;
   return true;

@@ -234,3 +234,92 @@ test('a run from before the upgrade keeps its keys, also under a new id and in a
   handOver(old.state, stranger);
   assert.equal(keyOf(stranger, 0), key);
 });
+
+const foreach = {
+  source: { type: 'value', module: 0, output: 'list' },
+  failFast: true,
+  parallelMax: 0,
+} as const;
+const phasesOf = (run: RunRecord) => run.modules.map(({ phase }) => phase);
+
+test('a result gathered from a list of another length does not stand in for the work', () => {
+  const { there, here } = parted((cell) =>
+    cell.submit(
+      [
+        module('list'),
+        module('each', [0], { foreach }),
+        module('gather', [1]),
+        module('ship', [2]),
+      ],
+      'k',
+    ),
+  );
+  execute(there, 0, succeeded({ list: [1] }));
+  for (const index of [4, 2]) execute(there, index);
+  execute(here, 0, succeeded({ list: [7, 8] }));
+  for (const index of [4, 5]) execute(here, index);
+  merge(there, here);
+  assert.deepEqual(phasesOf(runOf(here)).slice(2, 4), ['ready', 'waiting']);
+});
+
+function deployedApart(listHere: string[]) {
+  const { there, here } = parted((cell) =>
+    cell.submit([module('list'), module('deploy', [0], { foreach, ...effectful })], 'k'),
+  );
+  execute(there, 0, succeeded({ list: ['a', 'b'] }));
+  execute(there, 2);
+  execute(here, 0, succeeded({ list: listHere }));
+  return { there, here };
+}
+
+test('an effectful item counts as done only if both sides have the same list', () => {
+  for (const [list, phase, first] of [
+    [['a', 'b'], 'running', 'succeeded'],
+    [['c', 'b'], 'failed', undefined],
+  ] as const) {
+    const { there, here } = deployedApart([...list]);
+    merge(there, here);
+    assert.equal(runOf(here).phase, phase);
+    if (first === undefined)
+      assert.match(runOf(here).modules[1]!.outcome!.error!.message, /different lists/);
+    else assert.deepEqual(phasesOf(runOf(here)).slice(2), [first, 'ready']);
+  }
+});
+
+test('a rerun executes an effectful item whose kept result belongs to another list', () => {
+  const { there, here } = deployedApart(['c', 'd']);
+  cancel(here);
+  merge(there, here);
+  here.apply({
+    type: 'rerun',
+    requestKey: 'again',
+    run: runOf(here).number,
+    failedOnly: true,
+    modules: [],
+  });
+  assert.deepEqual(phasesOf(runOf(here, 'again')).slice(2), ['ready', 'ready']);
+});
+
+test('a duplicate that published and then failed stops the one that has not published', () => {
+  const { there, here } = parted();
+  for (const cell of [there, here])
+    cell.submit([module('publish', [], effectful), module('mail', [0])], 'k');
+  const waiting = runOf(here);
+  execute(there, 0);
+  execute(there, 1, failed());
+  merge(there, here);
+  assert.deepEqual([waiting.phase, runOf(here).phase], ['cancelled', 'failed']);
+});
+
+test('a cancel of a duplicate between two attempts to merge applies to the other one', () => {
+  const { there, here } = parted();
+  for (const cell of [there, here]) cell.submit(release, 'k');
+  handOver(there.state, here);
+  assert.equal(runOf(here).phase, 'queued');
+  cancel(there);
+  merge(there, here);
+  assert.deepEqual(
+    [runOf(here).phase, runOf(here).reason],
+    ['cancelled', 'its duplicate was cancelled: enough'],
+  );
+});

@@ -12,11 +12,25 @@ import { hasGivenWay, TWIN_REASON } from '../twins.ts';
 import type { CellEvent } from '../types.ts';
 
 /** A run of a lower rank gives way to its duplicate. A user's cancel applies to both. */
-const ranks = { lost: 0, queued: 1, started: 2, effects: 3, cancelled: 4, succeeded: 5 } as const;
+const ranks = {
+  lost: 0,
+  queued: 1,
+  started: 2,
+  failedWithEffects: 3,
+  effects: 4,
+  cancelled: 5,
+  succeeded: 6,
+} as const;
 
-function rankOf(state: CellState, run: RunRecord): number {
+/** How the reason begins when a cancel reaches a run through a duplicate that had given way to it. */
+export const PASSED_ON_REASON = 'its duplicate was cancelled:';
+
+/** @param duplicate tells which modules are effectful, because a finished run no longer does. */
+function rankOf(state: CellState, run: RunRecord, duplicate: RunRecord): number {
   if (run.phase === 'succeeded') return ranks.succeeded;
-  if (run.phase === 'failed' || hasGivenWay(state, run)) return ranks.lost;
+  if (hasGivenWay(state, run)) return ranks.lost;
+  if (run.phase === 'failed')
+    return hasEffects(run, duplicate.spec) ? ranks.failedWithEffects : ranks.lost;
   if (cancelledFor(run) !== undefined) return ranks.cancelled;
   if (hasEffects(run)) return ranks.effects;
   return run.startedAt === 0 ? ranks.queued : ranks.started;
@@ -27,16 +41,36 @@ export function settleDuplicates(state: CellState, run: RunRecord, events: CellE
   for (const other of state.runs.values()) {
     if (other.requestKey !== run.requestKey || other === run) continue;
     const wins =
-      rankOf(state, run) > rankOf(state, other) && !mutant(state.hooks, 'live-duplicate-continues');
+      rankOf(state, run, other) > rankOf(state, other, run) &&
+      !mutant(state.hooks, 'live-duplicate-continues');
     const [winner, loser] = wins ? [run, other] : [other, run];
     if (isRunFinal(loser.phase) || cancelledFor(loser) !== undefined) continue;
-    if (rankOf(state, winner) === ranks.lost) continue;
-    const isUnwanted = rankOf(state, winner) === ranks.cancelled;
+    if (rankOf(state, winner, loser) === ranks.lost) continue;
+    const isUnwanted = rankOf(state, winner, loser) === ranks.cancelled;
     if (!isUnwanted && !isRunFinal(winner.phase)) mergeRunPauses(state, winner, loser, events);
     // A clean-up such as a rollback would undo the work of a duplicate that is still wanted.
     const cleansUp = isUnwanted && loser.startedAt !== 0;
     const hadKey = answeredRun(state, run.requestKey) === loser;
     cancelRun(state, loser, `${TWIN_REASON} ${winner.shortId}`, events, cleansUp);
     if (hadKey) rememberRunOf(state, winner);
+  }
+}
+
+/**
+ * After an interrupted merge, a run that has given way here is still live in the other cell. If it
+ * was cancelled there, the cancel applies to the duplicate that continues.
+ */
+export function passOnCancel(
+  state: CellState,
+  own: RunRecord,
+  other: RunRecord,
+  events: CellEvent[],
+): void {
+  if (!hasGivenWay(state, own) || rankOf(state, other, own) !== ranks.cancelled) return;
+  const reason = `${PASSED_ON_REASON} ${cancelledFor(other)}`;
+  for (const run of state.runs.values()) {
+    const isLive = !isRunFinal(run.phase) && cancelledFor(run) === undefined;
+    if (isLive && run.requestKey === own.requestKey)
+      cancelRun(state, run, reason, events, run.startedAt !== 0);
   }
 }

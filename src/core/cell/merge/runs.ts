@@ -21,7 +21,7 @@ import { isFinal, isRunFinal, type CellState, type RunRecord } from '../state.ts
 import { hasGivenWay, isPreferred } from '../twins.ts';
 import type { CellEvent } from '../types.ts';
 import { pairs, sameResults, sayOneTwice, takeResults } from '../unite.ts';
-import { settleDuplicates } from './duplicates.ts';
+import { passOnCancel, settleDuplicates } from './duplicates.ts';
 import { cancelOvertaken, placeInGroup } from './group-order.ts';
 import { keepHistory, keepResult, resultOf } from './results.ts';
 
@@ -73,6 +73,7 @@ export function mergeRun(
   }
   if (homes.length > 1) setHomes(state, own.number, homes);
   raiseFences(state, other);
+  passOnCancel(state, own, other, events);
   const hadSucceeded = own.phase === 'succeeded';
   const run = other.phase === 'succeeded' && !hadSucceeded ? other : own;
   if (run === other) replace(state, own, other, events);
@@ -160,7 +161,7 @@ function keepResults(
       sayOneTwice(state, module, theirs);
       if (isFinal(module.phase) || theirs.phase === 'succeeded') keepHistory(state, module, theirs);
     }
-    same[template] = sameResults(own, other, template) ? 1 : 0;
+    same[template] = sameResults(state, own, other, template) ? 1 : 0;
   }
   for (const result of other.deferred?.values() ?? [])
     keepResult(state, own, { ...result, sameInputs: false });
