@@ -80,7 +80,8 @@ export class KeepingChecker implements Checker {
 
   /** Its disk holds a log with accepted runs of this cell, though it may be damaged, or the copy of another disk. */
   keeps(node: NodeView, cell: CellId): boolean {
-    return this.#cells.get(node) === cell && this.#newest.has(cell);
+    const cells = [this.#cells.get(node), this.#previous.get(node)?.cell];
+    return cells.includes(cell) && this.#newest.has(cell);
   }
 
   /** The disk may be damaged or replaced before the next start, and then has no log to keep. */

@@ -32,6 +32,8 @@ export const view = z.strictObject({
   type: z.literal('run'),
   phase: z.enum(['queued', 'running', 'paused', 'succeeded', 'failed', 'cancelled']),
   modules: z.array(z.string()),
+  /** A merge cancelled it because of a run that another cell had made of the same request. */
+  twin: z.literal(true).exactOptional(),
 });
 
 export const reply = z.discriminatedUnion('type', [

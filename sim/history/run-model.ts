@@ -14,7 +14,7 @@
  * - **result**: returns once the run has ended, with how.
  *
  * Between operations the run moves by itself, forward only: queued, running, then succeeded or failed (paused in between, whenever), and never cancelled
- * by itself (but for the sake of another run of its `concurrency` group); each module from open to its one result, and open again in a later generation when its files were lost. How far it has moved is learned when somebody looks.
+ * by itself (but for the sake of another run of its `concurrency` group, or of the same request in another cell); each module from open to its one result, and open again in a later generation when its files were lost. How far it has moved is learned when somebody looks.
  *
  * Holds within what a cell remembers of ended runs and of request keys (docs/reference/limits.md).
  */
@@ -226,8 +226,8 @@ function seen(
   if (reply.type !== 'run' || state === ABSENT || !isPossible(reply)) return undefined;
   const same = named(state, run);
   if (same === undefined) return undefined;
-  // Nothing but a cancel cancels, or another run of the same group.
-  const isWanted = mayBeCancelled || same.isCancelled === true;
+  // Nothing but a cancel cancels, or another run of the same group or request.
+  const isWanted = mayBeCancelled || same.isCancelled === true || reply.twin === true;
   if (reply.phase === 'cancelled' && !isEnded(same.phase) && !isWanted) return undefined;
   if (reply.phase === 'succeeded' && same.isCancelled === true) return undefined;
   if (strong && !reaches(same, reply)) return undefined;

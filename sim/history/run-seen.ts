@@ -1,10 +1,13 @@
 /** What a view of a run says that must never be taken back. */
+import { PASSED_ON_REASON } from '../../src/core/cell/merge/duplicates.ts';
+import { TWIN_REASON } from '../../src/core/cell/twins.ts';
 import { Hasher } from '../../src/core/lib/hash.ts';
 import type { RunSeen } from './events.ts';
 
 /** The part of a run's view, over HTTP or in the process, that the specification speaks of. */
 export interface RunShown {
   readonly phase: RunSeen['phase'];
+  readonly reason?: string;
   readonly moduleList: readonly {
     readonly phase: string;
     readonly fence: number;
@@ -13,8 +16,14 @@ export interface RunShown {
   }[];
 }
 
-export function runSeen({ phase, moduleList }: RunShown): RunSeen {
-  return { type: 'run', phase, modules: moduleList.map(moduleResult) };
+export function runSeen({ phase, reason = '', moduleList }: RunShown): RunSeen {
+  const isTwin = reason.startsWith(TWIN_REASON) || reason.startsWith(PASSED_ON_REASON);
+  return {
+    type: 'run',
+    phase,
+    modules: moduleList.map(moduleResult),
+    ...(isTwin && { twin: true }),
+  };
 }
 
 /** In later generations `#` and which one before it. '' while open, else phase, fence of the execution that counts, and a hash of its values unless they are (or were) left out. */

@@ -110,7 +110,9 @@ export class SimClient {
         if (event === undefined) return;
         end();
         ended();
-        pending.returned({ type: 'run', phase: event.phase as RunPhase, modules: [] });
+        pending.returned(
+          runSeen({ phase: event.phase as RunPhase, reason: event.note, moduleList: [] }),
+        );
       });
     });
   }
