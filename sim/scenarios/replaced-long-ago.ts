@@ -19,11 +19,13 @@ export const replacedLongAgo: Scenario = {
     scene.run(40_000);
     const key = scene.submit(modulesOf(8, { kind: 'ok', durationMs: 50_000 }), { node: first });
     scene.run(5000);
+    const { cell } = first.runtime!;
     scene.isolate(second);
     scene.boot(second);
     scene.run(20_000);
     scene.healAll();
     scene.demandSuccess(key, 120_000);
     scene.demand('S45', scene.executionsOf(key).length === 8, 'modules were begun again');
+    scene.demand('S45', second.runtime?.cell === cell, 'the cluster joined the replaced machine');
   },
 };
