@@ -185,13 +185,13 @@ test('a merge keeps every success, orders groups, ends duplicates, and can be re
         assert.equal(findRun(state, runId)?.phase ?? 'succeeded', 'succeeded');
       checkOrder(state);
       const ended = copyOf(target!);
-      for (const run of [...ended.state.runs.keys()])
+      for (const run of Array.from(ended.state.runs.keys()))
         for (const _ of [1, 2]) ended.apply({ type: 'cancel', run, reason: '' });
       corrected += checkSuccesses(ended.state, all);
       assert.deepEqual(derived(ended.state), derived(copyOf(ended).state));
-      for (const cell of [...state.kin.rivals.keys()])
+      for (const cell of Array.from(state.kin.rivals.keys()))
         for (const to of ['over', 'gone'] as const) target!.apply({ type: 'rival', cell, to });
-      play(target!, kind, rest[3]!);
+      play(target!, kind, rest[3]);
       for (const run of state.runs.values())
         assert.ok(!isRunFinal(run.phase) || run.modules.every(({ phase }) => isFinal(phase)));
     }),
