@@ -17,8 +17,15 @@ import {
   type RunSummaryJson,
   runSummaryShape,
 } from './run-views.ts';
-import { count, itemTitle, pauseSchema, presentPause, time, timeText } from './view-parts.ts';
-import { warningShape } from './writes.ts';
+import {
+  count,
+  itemTitle,
+  pauseSchema,
+  presentPause,
+  time,
+  timeText,
+  warningShape,
+} from './view-parts.ts';
 
 const reasonCodes = [
   'needs',

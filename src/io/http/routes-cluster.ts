@@ -5,7 +5,8 @@ import type { ClusterStatus, NodeApi, NodeView, WriteOptions } from '../../runti
 import { route, verbs } from './route.ts';
 import { readyQuerySchema, vouchBodySchema } from './schemas.ts';
 import * as view from './cluster-views.ts';
-import { keyHeader, keyOf, warningShape, withWarning } from './writes.ts';
+import { warningShape } from './view-parts.ts';
+import { keyHeader, keyOf, withWarning } from './writes.ts';
 
 const drainedSchema = view.nodeViewSchema.extend(warningShape).meta({ id: 'NodeDrained' });
 

@@ -25,7 +25,8 @@ import {
 } from './schemas.ts';
 import * as eventView from './event-views.ts';
 import * as runView from './run-views.ts';
-import { keyHeader, keyOf, warningShape, withWarning } from './writes.ts';
+import { warningShape } from './view-parts.ts';
+import { keyHeader, keyOf, withWarning } from './writes.ts';
 
 const cancelledSchema = z
   .strictObject({ ...runView.runSummaryShape, ...warningShape })

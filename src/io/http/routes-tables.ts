@@ -7,8 +7,8 @@ import type { NodeApi, RowView } from '../../runtime/api.ts';
 import { valueSchema } from '../../runtime/client/table-requests.ts';
 import { route } from './route.ts';
 import { runQuerySchema } from './schemas.ts';
-import { count, json, time, timeText } from './view-parts.ts';
-import { keyHeader, keyOf, warningShape, withWarning } from './writes.ts';
+import { count, json, time, timeText, warningShape } from './view-parts.ts';
+import { keyHeader, keyOf, withWarning } from './writes.ts';
 
 const tableListSchema = z
   .strictObject({

@@ -61,3 +61,19 @@ export const termsShape = {
     .exactOptional()
     .meta({ description: 'The run does not fail for it' }),
 };
+
+const warningSchema = z
+  .strictObject({
+    nodes: z.array(z.strictObject({ nodeId: z.string(), name: z.string() })),
+    message: z.string(),
+  })
+  .meta({
+    id: 'PartitionWarning',
+    description: 'Present when unreachable nodes may run work without knowing of this write',
+  });
+
+export const warningShape = { warning: warningSchema.exactOptional() };
+
+export interface WarningJson {
+  readonly warning?: z.infer<typeof warningSchema>;
+}
