@@ -19,7 +19,7 @@ const hints: { readonly [code in ErrorCode]?: string } = {
   KEY_EXPIRED:
     'See with `skein runs list` whether the first attempt was accepted; submit with a new key if not.',
   REQUEST_KEY_USED:
-    'Repeat a request with its key, and give each other one a key of its own; without one it gets one.',
+    'Use a new request key for different work, or leave the key out to have one generated.',
   LIMIT_EXCEEDED: 'Wait for runs to end; docs/reference/limits.md lists the limits.',
   UNAUTHORISED:
     'Set SKEIN_HTTP_TOKEN to the token of the node, or use its unix socket as the same user.',

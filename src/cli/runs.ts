@@ -369,7 +369,7 @@ async function cancel(io: CliIo, run: string, flags: ShowFlags): Promise<ExitCod
   );
   printOne(io, flags.output, summary, summary.runId, () =>
     summary.finishedAt === null
-      ? `run ${summary.shortId} ${oneLine(summary.name)} is cancelled, and cleans up: cancel it once more to end that, too`
+      ? `run ${summary.shortId} ${oneLine(summary.name)} is cancelled, and cleans up: cancel it once more${flags.requestKey === undefined ? '' : ' with a new request key'} to end that, too`
       : `run ${summary.shortId} ${oneLine(summary.name)} is ${summary.phase}`,
   );
   return exitCodes.ok;

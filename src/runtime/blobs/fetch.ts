@@ -481,7 +481,9 @@ export class Fetch {
         : `; ${this.#plan.have.count} of ${this.#plan.chunkCount} parts are here and kept`;
     return new SkeinError(
       'BLOB_NOT_FOUND',
-      `None of ${peers} connected nodes has ${this.cid}${have}`,
+      peers === 0
+        ? `This node does not have ${this.cid}, and no other node is connected${have}`
+        : `None of ${peers} connected nodes has ${this.cid}${have}`,
       { cid: this.cid },
     );
   }
