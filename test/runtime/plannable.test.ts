@@ -48,3 +48,16 @@ test('who stops, is away or was released is not asked', () => {
     [ids[3]!.id],
   );
 });
+
+test('after one inherited session proves dead, the others get work only once they are heard', () => {
+  const cell = new TestCell();
+  const [a, b, c] = ['a', 'b', 'c'].map((name) => cell.open(name));
+  const sessions = new LeaderSessions();
+  sessions.reset(cell.state, 0, () => true);
+  const offered = () => plannable(sessions, nodeId('a')).map(({ session }) => session);
+  assert.deepEqual(offered(), [a, b, c]);
+  sessions.close(a!);
+  assert.deepEqual(offered(), []);
+  sessions.get(c!)!.unconfirmed = false;
+  assert.deepEqual(offered(), [c]);
+});

@@ -30,6 +30,8 @@ export interface SoftSession {
    * no work until it is heard again.
    */
   released: boolean;
+  /** Whether it was opened under an earlier leader, and has not been heard by this one. */
+  unconfirmed: boolean;
   /** When each claim was last sent to the node, so that it is not sent again within a moment. */
   readonly assigned: Map<Fence, number>;
   /** All that the node had at its last keepalive, also what was told to stop. For explanations. */
@@ -59,6 +61,7 @@ export class LeaderSessions {
   readonly #sessions = new Map<SessionId, SoftSession>();
   readonly #ofNode = new Map<NodeId, SoftSession>();
   readonly flaps = new Map<NodeId, number>();
+  #hasSeenRestart = false;
 
   /**
    * Begins the term of a new leader: all sessions of the state count as heard now. A node that is
@@ -68,9 +71,12 @@ export class LeaderSessions {
   reset(state: CellState, now: number, isConnected: (node: NodeId) => boolean): void {
     this.#sessions.clear();
     this.#ofNode.clear();
+    this.#hasSeenRestart = false;
     for (const id of state.sessions.keys()) {
       const session = this.open(state, id, now);
-      if (session !== undefined && !isConnected(session.node)) session.downSince = now;
+      if (session === undefined) continue;
+      session.unconfirmed = true;
+      if (!isConnected(session.node)) session.downSince = now;
     }
   }
 
@@ -91,6 +97,7 @@ export class LeaderSessions {
       downSince: undefined,
       clockAheadMs: undefined,
       released: false,
+      unconfirmed: false,
       assigned: new Map(),
       running: [],
       awaitingCopies: noFences,
@@ -109,6 +116,15 @@ export class LeaderSessions {
     this.#sessions.delete(id);
     if (this.#ofNode.get(session.node) === session) this.#ofNode.delete(session.node);
     this.flap(session.node);
+    this.#hasSeenRestart ||= session.unconfirmed;
+  }
+
+  /**
+   * After one inherited session has ended unheard, the others may be dead too, as after a power cut.
+   * A module that was handed from one of them to the next would lose all its lives without running.
+   */
+  isDoubtful(session: SoftSession): boolean {
+    return session.unconfirmed && this.#hasSeenRestart;
   }
 
   flap(node: NodeId): void {

@@ -320,6 +320,7 @@ export class Leader {
     session.lastHeardAt = this.#context.now();
     session.downSince = undefined;
     session.released = false;
+    session.unconfirmed = false;
     if (addresses !== undefined && addresses.length > 0) {
       session.addresses = addresses;
       if (session.node !== this.#context.self)

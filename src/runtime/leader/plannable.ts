@@ -25,7 +25,7 @@ export function plannable(
   for (const session of all.all()) {
     const { id, node, slots, load, receiveBytesPerSecond, released, downSince } = session;
     if (released || downSince !== undefined || slots === 0) continue;
-    if (session.lastHeardAt < heardAfter) continue;
+    if (session.lastHeardAt < heardAfter || all.isDoubtful(session)) continue;
     const near = Math.abs(load - own) < LOAD_STEP;
     sessions.push({
       session: id,
