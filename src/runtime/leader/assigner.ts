@@ -28,6 +28,7 @@ import { absentSources } from '../../core/plan/absent-inputs.ts';
 import { specAtLevel } from '../../records/run.ts';
 import { encodeSpec } from '../../protocol/spec-codec.ts';
 import type { AssignItem } from '../../protocol/messages.ts';
+import { mutant } from '../../core/lib/mutants.ts';
 import { LEVEL } from '../../core/cell/level.ts';
 import type { NodeContext } from '../context.ts';
 import { SLICE_BYTES, sliceCount, sliceOf, slowLinkMs } from '../paced-sender.ts';
@@ -208,7 +209,8 @@ export class Assigner {
       message: () => {
         // A `stop` does not wait for the link, so a claim that has ended meanwhile must not follow it.
         const claims = state.sessions.get(session.id)?.claims;
-        const items = all.filter(({ fence }) => claims?.has(fence));
+        const isEarly = mutant(this.#context.init, 'assign-before-commit') === true;
+        const items = all.filter(({ fence }) => isEarly || claims?.has(fence));
         if (items.length === 0) return undefined;
         return { type: 'assign', cell: this.#cell, session: session.id, items };
       },
