@@ -6,6 +6,7 @@ import { broughtFiles } from '../../src/core/cell/files.ts';
 import type { CellState } from '../../src/core/cell/state.ts';
 import type { Cid } from '../../src/core/lib/ids.ts';
 import { decodeTree } from '../../src/protocol/tree-codec.ts';
+import { INVENTORY_LEVEL } from '../../src/protocol/blob-codec.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Core } from '../core-heal.ts';
 import { isWrong } from '../files.ts';
@@ -31,6 +32,8 @@ export function demandRepair(cluster: Cluster, core: Pick<Core, 'nodes' | 'broke
   let problem = '';
   const isRepaired = (): boolean => {
     const state = cluster.leader(alive)?.replica?.state;
+    // Repair begins when all members are upgraded, and some seeds end with older ones.
+    if (state !== undefined && state.level < INVENTORY_LEVEL) return true;
     problem = state === undefined ? 'nobody leads' : singleCopyIn(state, core.nodes, alive);
     return problem === '';
   };
