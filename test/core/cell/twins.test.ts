@@ -132,7 +132,8 @@ test('a twin whose success takes the place of its failure is not forgotten', () 
 
 test('a cell of level 3 that goes on with a twin passes it on', () => {
   const [first, merged] = twoParts(3);
-  merged.apply({ type: 'level', level: LEVEL });
+  // A cell of a later level waits until its merge target has been upgraded.
+  merged.apply({ type: 'level', level: 4 });
   const late = cutOffFrom(first);
   handOver(first.state, merged);
   merged.apply({ type: 'remove', run: [...merged.state.finished.keys()][0]! });
