@@ -30,6 +30,8 @@ export class KeepingChecker implements Checker {
   readonly #previous = new Map<NodeView, { readonly cell: CellId | ''; readonly since: number }>();
   /** Cells whose log some disk has continued under a new name. */
   readonly #continued = new Set<CellId>();
+  /** The cells whose log each cell continues. */
+  readonly #ancestors = new Map<CellId | '', readonly CellId[]>();
   readonly #chunks = new Set<string>();
   readonly #now: () => number;
 
@@ -42,6 +44,11 @@ export class KeepingChecker implements Checker {
     const before = this.#cells.get(node) ?? cell;
     if (before !== cell) this.#continued.add(before);
     this.#cells.set(node, cell);
+    if (before !== cell && node.replica?.cell === cell)
+      this.#ancestors.set(
+        cell,
+        node.replica.state.kin.former.map(({ id }) => id),
+      );
     if (node.replica?.state.established === true && events.some(({ type }) => type === 'closed'))
       this.#merged.add(node);
     if (!first) return;
@@ -119,7 +126,9 @@ export class KeepingChecker implements Checker {
     const { index, term } = newest;
     const holds = (other: NodeView): boolean => {
       const log = other.synced(cell);
-      return other !== node && log.cell === cell && log.holds(index, term);
+      // A successor's log contains the entries of the cell that it continues, also while its node is down.
+      const isSameLog = log.cell === cell || this.#ancestors.get(log.cell)?.includes(cell) === true;
+      return other !== node && isSameLog && log.holds(index, term);
     };
     // The partial log of a joining node may be of a cell whose members have all continued under new names.
     const isPartial = (this.#previous.get(node)?.cell ?? cell) !== cell;
