@@ -40,6 +40,7 @@ export function takeResults(
     if (isRunFinal(own.phase)) return;
     const isSettled = settled.has(template);
     if (!isSettled && !own.spec.modules[template]!.needs.every(isSame)) continue;
+    if (isSettled && mustRunOwnItems(state, own.modules[template]!, other)) continue;
     if (isSettled) takeItems(state, own.modules[template]!, other, events);
     for (const [module, theirs] of pairs(own, other, template)) {
       if (isFinal(module.phase)) sayOneTwice(state, module, theirs);
@@ -73,10 +74,16 @@ function takeItems(
   }
 }
 
+/** Results for another list must not fill in for these items, unless they are effectful and cannot be repeated. */
+function mustRunOwnItems(state: CellState, template: ModuleRecord, other: RunRecord): boolean {
+  const isExpanded = template.run.expansions.has(template.index);
+  return isExpanded && !specOf(template).effectful && hasOtherList(state, template, other);
+}
+
 /** Whether the two sides iterate over lists that differ, or that can no longer be compared. */
 function hasOtherList(state: CellState, template: ModuleRecord, other: RunRecord): boolean {
-  const { source } = specOf(template).foreach!;
-  if (state.level < TABLES_LEVEL || !('module' in source)) return false;
+  const source = specOf(template).foreach?.source;
+  if (state.level < TABLES_LEVEL || source === undefined || !('module' in source)) return false;
   const listText = ({ outcome }: ModuleRecord): string =>
     jsonText(
       JSON.parse(JSON.stringify([outcome?.values[source.output], outcome?.files?.[source.output]])),

@@ -323,3 +323,25 @@ test('a cancel of a duplicate between two attempts to merge applies to the other
     ['cancelled', 'its duplicate was cancelled: enough'],
   );
 });
+
+test('items that an effectful module needed there do not fill in for another list here', () => {
+  const { there, here } = parted((cell) =>
+    cell.submit(
+      [
+        module('list'),
+        module('each', [0], { foreach }),
+        module('publish', [1], effectful),
+        module('report', [1]),
+      ],
+      'k',
+    ),
+  );
+  execute(there, 0, succeeded({ list: ['a', 'b'] }));
+  for (const index of [4, 5, 2]) execute(there, index);
+  execute(here, 0, succeeded({ list: ['c', 'd'] }));
+  execute(here, 4);
+  merge(there, here);
+  assert.deepEqual(phasesOf(runOf(here)).slice(2), ['succeeded', 'waiting', 'succeeded', 'ready']);
+  for (const index of [5, 3]) execute(here, index);
+  assert.equal(runOf(here).phase, 'succeeded');
+});
