@@ -215,6 +215,8 @@ export const INVENTORY_JOBS_MAX = 64;
 export const INVENTORY_CACHED_MS = 30 * 60_000;
 /** How often the leader counts the copies of all retained files when nothing has happened. */
 export const AUDIT_EVERY_MS = 60 * 60_000;
+/** While a retained blob is on no node, all runs are audited this long after any run ends. */
+export const AUDIT_MISSING_MS = 30_000;
 /** New results are audited after this time, when their regular copies have usually been made. */
 export const AUDIT_SETTLE_MS = 1000;
 /** Modules or blobs that an audit or a copy round looks at between two pauses. */

@@ -54,9 +54,16 @@ export class Audit {
   readonly #silentUntil = new Map<NodeId, number>();
   /** Counts the audits of all runs. */
   #number = 0;
+  /** The value of `#number` when a retained blob was last found on no node. */
+  #missingIn = -1;
 
   constructor(init: AuditInit) {
     this.#init = init;
+  }
+
+  /** Whether a retained blob was found on no node since the last audit of all runs began. */
+  get hasMissing(): boolean {
+    return this.#missingIn === this.#number;
   }
 
   forget(node: NodeId): void {
@@ -146,9 +153,12 @@ export class Audit {
     const [online] = holdersOf(item, blob);
     const suspects = known === undefined ? blob.holders : [known.holder, ...blob.holders];
     const holder = online ?? suspects.find((node) => !item.answers.has(node));
-    // Every node that had the blob has removed it, so there is nothing left to protect.
-    if (holder === undefined) return shortfall.delete(blob);
     const ageMs = ageOf(item.run);
+    // Every node that had the blob has removed it, so there is nothing left to protect.
+    if (holder === undefined) {
+      if (isWithinRetention(ageMs, retentionMsOf(context))) this.#missingIn = this.#number;
+      return shortfall.delete(blob);
+    }
     const retentionMs = item.answers.get(holder)?.retentionMs ?? retentionMsOf(context);
     if (!isWithinRetention(ageMs, retentionMs)) return;
     const own = { run: item.run.number, module: item.module };

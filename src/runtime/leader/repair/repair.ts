@@ -13,6 +13,7 @@ import { keyOf } from '../../blobs/inventory-requests.ts';
 import {
   AUDIT_CHANGES_MAX,
   AUDIT_EVERY_MS,
+  AUDIT_MISSING_MS,
   AUDIT_REST_FACTOR,
   AUDIT_SETTLE_MS,
   AUDIT_SILENT_MS,
@@ -64,6 +65,8 @@ export class Repair {
   readonly #lostBlobs = new Map<NodeId, number>();
   /** Nodes that have a session but no connection. Their copies are still counted, and may be gone. */
   readonly #disconnected = new Set<NodeId>();
+  /** Whether a run has ended since the last audit of all runs began. */
+  #hasRunEnded = false;
   #stopped = false;
 
   constructor(init: RepairInit) {
@@ -127,6 +130,7 @@ export class Repair {
       case 'module':
         return this.changed(event.run, event.module);
       case 'runFinal':
+        this.#hasRunEnded = true;
         return this.#dropUnreferenced(event.run);
       case 'runRetired':
         for (const blob of this.#shortfall.ofRun(event.run)) {
@@ -171,6 +175,9 @@ export class Repair {
   /** Starts the work that is due. */
   tick(now: number): void {
     if (!this.#isActive) return;
+    // A run may have stored the content of a missing blob without retaining it, for example as an
+    // intermediate checkpoint. The run that does retain it then has a single copy again.
+    if (this.#hasRunEnded && this.#audit.hasMissing) this.#auditLater(AUDIT_MISSING_MS);
     if (!this.#isAuditing && now >= Math.min(this.#auditAt, this.#changesAt)) {
       this.#isAuditing = true;
       this.#start(now >= this.#auditAt ? this.#auditEverything(now) : this.#auditChanges(), () => {
@@ -228,6 +235,7 @@ export class Repair {
   *#auditEverything(startedAt: number): Flow {
     const upsets = this.#upsets;
     this.#auditAt = startedAt + AUDIT_EVERY_MS;
+    this.#hasRunEnded = false;
     this.#takeChanges();
     yield* this.#audit.everything();
     this.#upsetsAudited = upsets;
