@@ -8,7 +8,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import type { ModuleAction, Outcome } from '../src/core/cell/types.ts';
+import type { ModuleAction, Outcome } from '../src/core/cell/spec/types.ts';
 import type { RunId } from '../src/core/lib/ids.ts';
 import { realClock } from '../src/io/clock.ts';
 import { createExecutor, type ProcessExecutor } from '../src/io/executor/executor.ts';

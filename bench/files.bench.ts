@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { ClusterStatus, RunView } from '../src/runtime/api.ts';
-import type { ModuleSpec, RunSpec } from '../src/core/cell/types.ts';
+import type { ModuleSpec, RunSpec } from '../src/core/cell/spec/types.ts';
 import { BenchCluster, type BenchNode } from './cluster.ts';
 import type { Usage } from './node-program.ts';
 import { spec } from './specs.ts';

@@ -3,7 +3,7 @@
  * function that waits for its recorded time, scaled so that the median task takes 20 ms. What a scheduler costs shows
  * at this scale, and the work itself costs no cpu that nodes on one machine would take from each other.
  */
-import type { ModuleSpec, RunSpec } from '../src/core/cell/types.ts';
+import type { ModuleSpec, RunSpec } from '../src/core/cell/spec/types.ts';
 import { BenchCluster } from './cluster.ts';
 import type { Workload } from './makespan.bench.ts';
 import { spec as specOf } from './specs.ts';

@@ -13,7 +13,7 @@ import { createNode } from '../src/io/create-node.ts';
 import { PACKED_BYTES_MAX } from '../src/io/blobs/pack.ts';
 import { encodePack } from '../src/protocol/pack-codec.ts';
 import { timingProfiles } from '../src/options/timing.ts';
-import type { RunSpec } from '../src/core/cell/types.ts';
+import type { RunSpec } from '../src/core/cell/spec/types.ts';
 import { LoopWatch } from './loop-watch.ts';
 import { noop, spec } from './specs.ts';
 

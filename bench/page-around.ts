@@ -2,7 +2,7 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
-import type { ModuleAction } from '../src/core/cell/types.ts';
+import type { ModuleAction } from '../src/core/cell/spec/types.ts';
 import { BenchCluster, type BenchNode } from './cluster.ts';
 import type { Usage } from './node-program.ts';
 import { once, PAGE_MS, SLOWER, valueOf, Visitor, when } from './page-visitor.ts';

@@ -3,7 +3,7 @@
  * goals, since what people feel as waiting is the same on every machine. `node bench/page.bench.ts [modules…]`
  */
 import { chromium, type Browser, type Page } from 'playwright-core';
-import type { ModuleAction, RunSpec } from '../src/core/cell/types.ts';
+import type { ModuleAction, RunSpec } from '../src/core/cell/spec/types.ts';
 import { findChromium } from '../test/sim/html/support/chromium.ts';
 import { BenchCluster, type BenchNode } from './cluster.ts';
 import type { Usage } from './node-program.ts';

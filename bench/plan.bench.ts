@@ -6,8 +6,8 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { apply, applyInSlices, mayTakeLong } from '../src/core/cell/cell.ts';
-import { createCell, type CellState } from '../src/core/cell/state.ts';
-import type { CellEvent, Command, ModuleSpec, RunSpec } from '../src/core/cell/types.ts';
+import { createCell, type CellState } from '../src/core/cell/state/state.ts';
+import type { CellEvent, Command, ModuleSpec, RunSpec } from '../src/core/cell/spec/types.ts';
 import { cellId, nodeId } from '../src/core/lib/ids.ts';
 import { Slice, STEPS_PER_SLICE } from '../src/core/lib/slice.ts';
 import { Planner } from '../src/core/plan/planner.ts';

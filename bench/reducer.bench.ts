@@ -3,9 +3,9 @@
  * or network. Prints figures, asserts nothing. `node bench/reducer.bench.ts [modules]`
  */
 import { apply } from '../src/core/cell/cell.ts';
-import { stateHash, toSections } from '../src/core/cell/snapshot.ts';
-import { createCell, withoutParts, type CellState } from '../src/core/cell/state.ts';
-import type { Command, ModuleSpec, Outcome, Reply, RunSpec } from '../src/core/cell/types.ts';
+import { stateHash, toSections } from '../src/core/cell/snapshot/snapshot.ts';
+import { createCell, withoutParts, type CellState } from '../src/core/cell/state/state.ts';
+import type { Command, ModuleSpec, Outcome, Reply, RunSpec } from '../src/core/cell/spec/types.ts';
 import { cellId, nodeId } from '../src/core/lib/ids.ts';
 import { Planner } from '../src/core/plan/planner.ts';
 

@@ -1,5 +1,5 @@
 /** Runs as benches submit them. */
-import type { ModuleAction, ModuleSpec, RunSpec } from '../src/core/cell/types.ts';
+import type { ModuleAction, ModuleSpec, RunSpec } from '../src/core/cell/spec/types.ts';
 
 /** `count` modules of one kind. `width` > 0: layers so wide, each module needing two of the layer before. */
 export function spec(

@@ -1,5 +1,5 @@
 /** What a simulated module does, written in the place of its shell command, e.g. `ok 120` or `late 3000`. */
-import type { Json } from '../src/core/cell/types.ts';
+import type { Json } from '../src/core/cell/spec/types.ts';
 import { Hasher } from '../src/core/lib/hash.ts';
 import { jsonText } from '../src/core/lib/json-text.ts';
 

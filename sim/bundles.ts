@@ -1,6 +1,6 @@
 /** Code of simulated functions that travels as a blob. What a function does stands in its name, so the bytes are anything. */
-import type { FilesRef, ModuleSpec, RunSpec } from '../src/core/cell/types.ts';
-import { broughtFiles } from '../src/core/cell/files.ts';
+import type { FilesRef, ModuleSpec, RunSpec } from '../src/core/cell/spec/types.ts';
+import { broughtFiles } from '../src/core/cell/spec/files.ts';
 import { commandOf } from './behaviour.ts';
 import { made, type Made } from './files.ts';
 import type { Prng } from './prng.ts';

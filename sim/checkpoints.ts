@@ -2,7 +2,7 @@
  * Checkpoints of simulated modules: how far one has come, and on which inputs. Its next execution goes on from there. And
  * modules that put out something else when they run again, without which all checkpoints would fit.
  */
-import type { BlobFile, FilesRef, ModuleSpec, RunSpec } from '../src/core/cell/types.ts';
+import type { BlobFile, FilesRef, ModuleSpec, RunSpec } from '../src/core/cell/spec/types.ts';
 import { encodeTree } from '../src/protocol/tree-codec.ts';
 import { behaviourOf, commandOf, VARIES_VARIABLE } from './behaviour.ts';
 import type { BlobShelf } from './blob-store.ts';

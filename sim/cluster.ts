@@ -6,7 +6,7 @@ import { evaluateCondition } from '../src/pipeline/condition.ts';
 import { COMPUTING_FUNCTION } from './bundles.ts';
 import { nodeId, type CellId, type NodeId } from '../src/core/lib/ids.ts';
 import { STEPS_PER_SLICE } from '../src/core/lib/slice.ts';
-import type { Capabilities } from '../src/core/cell/types.ts';
+import type { Capabilities } from '../src/core/cell/spec/types.ts';
 import { isSkeinError } from '../src/errors.ts';
 import type { Clock } from '../src/ports/clock.ts';
 import { isDiskFull } from '../src/ports/disk.ts';

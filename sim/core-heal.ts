@@ -2,7 +2,7 @@
  * The second half of a run: a healthy majority core, and everybody else broken for ever. Uniform random faults heal by
  * luck; this finds what would wait for ever.
  */
-import { LEVEL } from '../src/core/cell/level.ts';
+import { LEVEL } from '../src/core/cell/spec/level.ts';
 import type { CellId } from '../src/core/lib/ids.ts';
 import { nodeOfMember } from '../src/core/lib/ids.ts';
 import type { Config } from '../src/core/raft/types.ts';

@@ -2,9 +2,9 @@
  * The Executor port of one process. The modules live in processes of their own: they go on while the node is paused,
  * and the supervisor kills them when the node dies or misses the fence deadline that it last wrote.
  */
-import { isExclusive } from '../src/core/cell/policy.ts';
-import { modulePolicy } from '../src/core/cell/policy.ts';
-import type { FilesRef, Json, Outcome } from '../src/core/cell/types.ts';
+import { isExclusive } from '../src/core/cell/spec/policy.ts';
+import { modulePolicy } from '../src/core/cell/spec/policy.ts';
+import type { FilesRef, Json, Outcome } from '../src/core/cell/spec/types.ts';
 import type { Cid, Fence, NodeId } from '../src/core/lib/ids.ts';
 import type { Timer } from '../src/ports/clock.ts';
 import type { Execution, Executor, LogPiece } from '../src/ports/executor.ts';

@@ -1,6 +1,6 @@
 /** Files of simulated modules: what one leaves is a function of its name and of its output, so that a wrong byte shows. */
 import { sha256 } from '@noble/hashes/sha2.js';
-import type { FilesRef, ModuleSpec } from '../src/core/cell/types.ts';
+import type { FilesRef, ModuleSpec } from '../src/core/cell/spec/types.ts';
 import { Hasher } from '../src/core/lib/hash.ts';
 import type { Cid } from '../src/core/lib/ids.ts';
 import type { Execution } from '../src/ports/executor.ts';

@@ -2,7 +2,7 @@
  * Every execution that ever started in a simulation, on whatever node: the independent record that the cell's own
  * results are compared with. Also watches that an `effectful` module is never executed twice at once (S20).
  */
-import type { Limit } from '../src/core/cell/types.ts';
+import type { Limit } from '../src/core/cell/spec/types.ts';
 import type { CellId, Fence, NodeId, RunId } from '../src/core/lib/ids.ts';
 import type { Execution } from '../src/ports/executor.ts';
 import type { Taken } from './files.ts';

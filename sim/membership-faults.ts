@@ -1,5 +1,5 @@
 /** Nodes that go in good order and come back, also with a new version, and nodes that come for the first time. */
-import { LEVEL } from '../src/core/cell/level.ts';
+import { LEVEL } from '../src/core/cell/spec/level.ts';
 import type { FaultBench, FaultKind, Injection } from './injector.ts';
 
 /** Share of those that are told to go at once, without finishing what they execute. */

@@ -2,7 +2,7 @@
  * The simulated network: hosts, the paths between them, and who can reach whom. Cuts are per direction; a host without
  * power answers nothing, a host whose process died refuses.
  */
-import { LEVEL } from '../src/core/cell/level.ts';
+import { LEVEL } from '../src/core/cell/spec/level.ts';
 import type { NodeId } from '../src/core/lib/ids.ts';
 import type { Channel } from '../src/ports/transport.ts';
 import { connect, type End } from './connection.ts';

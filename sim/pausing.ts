@@ -3,7 +3,7 @@
  * pause whose answer was lost may take effect long after its client resumed; so whoever sees that something stands still
  * resumes it once more, as people do.
  */
-import type { CellState } from '../src/core/cell/state.ts';
+import type { CellState } from '../src/core/cell/state/state.ts';
 import type { NodeId } from '../src/core/lib/ids.ts';
 import type { SkeinError } from '../src/errors.ts';
 import type { WriteRequest } from '../src/protocol/messages.ts';

@@ -1,6 +1,6 @@
 /** Random small pipelines for the workload. */
-import type { ForeachSource } from '../src/core/cell/foreach-spec.ts';
-import type { ModuleSpec, RunSpec } from '../src/core/cell/types.ts';
+import type { ForeachSource } from '../src/core/cell/spec/foreach-spec.ts';
+import type { ModuleSpec, RunSpec } from '../src/core/cell/spec/types.ts';
 import { compileCondition } from '../src/pipeline/condition.ts';
 import {
   LIST_VARIABLE,

@@ -1,6 +1,6 @@
 /** How the runs of the workload stand beside each other: priorities, limits and mutexes, max-parallel, barriers, pauses. */
-import type { Limit, ModuleSpec, RunSpec } from '../src/core/cell/types.ts';
-import { PRIORITY_MAX, PRIORITY_MIN } from '../src/core/cell/policy.ts';
+import type { Limit, ModuleSpec, RunSpec } from '../src/core/cell/spec/types.ts';
+import { PRIORITY_MAX, PRIORITY_MIN } from '../src/core/cell/spec/policy.ts';
 import type { Prng } from './prng.ts';
 
 export interface PolicyMix {

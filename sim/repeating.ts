@@ -2,7 +2,7 @@
  * Clients that ask for the same work again: they submit a pipeline that they submitted before, of which some modules are
  * cached, and have finished runs run once more.
  */
-import type { ModuleSpec, RunSpec } from '../src/core/cell/types.ts';
+import type { ModuleSpec, RunSpec } from '../src/core/cell/spec/types.ts';
 import type { Cluster } from './cluster.ts';
 import type { KnownRun, SimClient } from './history/sim-client.ts';
 import type { Prng } from './prng.ts';

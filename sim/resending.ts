@@ -1,7 +1,7 @@
 /** A fault that puts commands of every kind into the log a second time, at once or some seconds later. */
-import { TABLES_LEVEL } from '../src/core/cell/level.ts';
-import type { Command } from '../src/core/cell/types.ts';
-import { writeIdOf } from '../src/core/cell/writes.ts';
+import { TABLES_LEVEL } from '../src/core/cell/spec/level.ts';
+import type { Command } from '../src/core/cell/spec/types.ts';
+import { writeIdOf } from '../src/core/cell/state/writes.ts';
 import type { CellId } from '../src/core/lib/ids.ts';
 import type { FaultBench } from './injector.ts';
 

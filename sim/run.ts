@@ -2,7 +2,7 @@
  * One simulation: form a cell, faults, heal a majority core and freeze the rest, demand progress, look at everything once
  * more at the end.
  */
-import { isFinal, isRunFinal } from '../src/core/cell/state.ts';
+import { isFinal, isRunFinal } from '../src/core/cell/state/state.ts';
 import { strangerPaths } from './cell-faults.ts';
 import { LivenessChecker } from './checkers/liveness.ts';
 import { demandRepair } from './checkers/repair.ts';

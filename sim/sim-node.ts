@@ -1,6 +1,6 @@
 /** One machine of the simulation, through all incarnations of the node on it. */
-import { LEVEL } from '../src/core/cell/level.ts';
-import type { Capabilities } from '../src/core/cell/types.ts';
+import { LEVEL } from '../src/core/cell/spec/level.ts';
+import type { Capabilities } from '../src/core/cell/spec/types.ts';
 import type { DiskRoom } from '../src/ports/disk.ts';
 import type { CellId, MemberId, NodeId } from '../src/core/lib/ids.ts';
 import type { NodeRuntime } from '../src/runtime/node-runtime.ts';

@@ -3,8 +3,8 @@
  * shortest story in which a certain rule is all that stands between the cluster and a violation; without a mutant it ends
  * well. Scenarios have more words (scenarios/scene.ts).
  */
-import { LEVEL } from '../src/core/cell/level.ts';
-import type { ModuleSpec, RunPolicy, RunSpec } from '../src/core/cell/types.ts';
+import { LEVEL } from '../src/core/cell/spec/level.ts';
+import type { ModuleSpec, RunPolicy, RunSpec } from '../src/core/cell/spec/types.ts';
 import type { MemberId, NodeId } from '../src/core/lib/ids.ts';
 import { nodeOfMember } from '../src/core/lib/ids.ts';
 import { timingProfiles } from '../src/options/timing.ts';

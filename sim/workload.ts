@@ -3,8 +3,8 @@
  * key when no answer comes or when they feel like it, cancel some of their runs, and look at them. Everything that they
  * ask and are told is a history, which is checked at the end (S23).
  */
-import type { CellState } from '../src/core/cell/state.ts';
-import type { RunSpec } from '../src/core/cell/types.ts';
+import type { CellState } from '../src/core/cell/state/state.ts';
+import type { RunSpec } from '../src/core/cell/spec/types.ts';
 import type { RunId } from '../src/core/lib/ids.ts';
 import { isSkeinError, type SkeinError } from '../src/errors.ts';
 import { answerQuery } from '../src/runtime/client/queries.ts';

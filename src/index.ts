@@ -39,7 +39,7 @@ export type {
   ModuleSpec,
   RunPolicy,
   RunSpec,
-} from './core/cell/types.ts';
+} from './core/cell/spec/types.ts';
 export { errorCodes, isSkeinError, SkeinError, type ErrorCode } from './errors.ts';
 
 // Nodes

@@ -2,8 +2,8 @@
  * Tells what happens to a simulated cluster to somebody who has never heard of a lease: few lines, each worth reading. The
  * timeline (sim/timeline) has every step in the words of the protocol.
  */
-import { moduleName } from '../../src/core/cell/accessors.ts';
-import type { RunRecord } from '../../src/core/cell/state.ts';
+import { moduleName } from '../../src/core/cell/state/accessors.ts';
+import type { RunRecord } from '../../src/core/cell/state/state.ts';
 import { nodeOfMember, type NodeId, type RunNumber } from '../../src/core/lib/ids.ts';
 import type { Config } from '../../src/core/raft/types.ts';
 import type { Applied, NodeView } from '../checkers/checker.ts';

@@ -1,8 +1,8 @@
 /** Looks at a simulated cluster for a page. Never changes anything: the history is the same without it. */
 import { majorityOf } from '../../src/core/raft/quorum.ts';
-import { runsNewestFirst } from '../../src/core/cell/accessors.ts';
-import type { RunRecord } from '../../src/core/cell/state.ts';
-import type { ModulePhase } from '../../src/core/cell/types.ts';
+import { runsNewestFirst } from '../../src/core/cell/state/accessors.ts';
+import type { RunRecord } from '../../src/core/cell/state/state.ts';
+import type { ModulePhase } from '../../src/core/cell/spec/types.ts';
 import { nodeOfMember, type RunId } from '../../src/core/lib/ids.ts';
 import type { Replica } from '../../src/runtime/member/replica.ts';
 import type { Cluster } from '../cluster.ts';

@@ -2,7 +2,7 @@
  * Runs that are under way when a story begins: the very machines that execute their steps in reality do so here. Until that is
  * so, what the leader would claim by itself is held back.
  */
-import type { Command } from '../../src/core/cell/types.ts';
+import type { Command } from '../../src/core/cell/spec/types.ts';
 import { uuidV7 } from '../../src/core/lib/uuid-v7.ts';
 import { Proposals, type ProposalDone } from '../../src/runtime/member/proposals.ts';
 import type { Cluster } from '../cluster.ts';

@@ -1,5 +1,5 @@
 /** What somebody may submit to an empty cluster: small pipelines in which something is to be seen when a machine dies. */
-import type { ModuleSpec, RunSpec } from '../../src/core/cell/types.ts';
+import type { ModuleSpec, RunSpec } from '../../src/core/cell/spec/types.ts';
 import { commandOf } from '../behaviour.ts';
 
 const MINUTE_MS = 60_000;

@@ -7,7 +7,7 @@ import {
   FINISHED_BYTES_MAX,
   FINISHED_MODULES_MAX,
   FINISHED_RUNS_MAX,
-} from '../../src/core/cell/limits.ts';
+} from '../../src/core/cell/spec/limits.ts';
 import type { NodeId, RunId } from '../../src/core/lib/ids.ts';
 import type { Applied, Checker, Report } from './checker.ts';
 import type { Conditions } from './clocks.ts';

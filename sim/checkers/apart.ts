@@ -2,12 +2,12 @@
  * S42: a part of a cluster begins nothing that it left to the other part, nor what only one may execute while somebody there could
  * give it away. S43: an effectful module is not begun again whose success a cell has recorded that waited for no other.
  */
-import { hasRivals } from '../../src/core/cell/abroad.ts';
-import { moduleName, specOf } from '../../src/core/cell/accessors.ts';
-import { homesOf } from '../../src/core/cell/kin.ts';
-import { isExclusive } from '../../src/core/cell/policy.ts';
-import { runIdOf } from '../../src/core/cell/run-id.ts';
-import type { CellState, ModuleRecord, RunRecord } from '../../src/core/cell/state.ts';
+import { hasRivals } from '../../src/core/cell/state/remote-executions.ts';
+import { moduleName, specOf } from '../../src/core/cell/state/accessors.ts';
+import { homesOf } from '../../src/core/cell/state/lineage.ts';
+import { isExclusive } from '../../src/core/cell/spec/policy.ts';
+import { runIdOf } from '../../src/core/cell/spec/run-id.ts';
+import type { CellState, ModuleRecord, RunRecord } from '../../src/core/cell/state/state.ts';
 import type { Fence } from '../../src/core/lib/ids.ts';
 import type { Ledger } from '../ledger.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';

@@ -2,8 +2,8 @@
  * What checkers see and how they complain. A checker never changes anything; each gets called at the moments it asks
  * for. The views are structural, so that a test can hand a checker a violation made by hand.
  */
-import type { CellState, RunRecord } from '../../src/core/cell/state.ts';
-import type { CellEvent, ClaimItem, Command, Reply } from '../../src/core/cell/types.ts';
+import type { CellState, RunRecord } from '../../src/core/cell/state/state.ts';
+import type { CellEvent, ClaimItem, Command, Reply } from '../../src/core/cell/spec/types.ts';
 import type {
   CellId,
   Cid,

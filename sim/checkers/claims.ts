@@ -1,12 +1,12 @@
 /** Claims and results: S16 to S20 and S22, followed through the events of entries that are applied for the first time. */
-import { hasConditions, isMet } from '../../src/core/cell/conditions.ts';
-import { moduleName, specOf } from '../../src/core/cell/accessors.ts';
+import { hasConditions, isMet } from '../../src/core/cell/state/conditions.ts';
+import { moduleName, specOf } from '../../src/core/cell/state/accessors.ts';
 import {
   isFinal,
   isRunFinal,
   type ModuleRecord,
   type RunRecord,
-} from '../../src/core/cell/state.ts';
+} from '../../src/core/cell/state/state.ts';
 import type {
   CellEvent,
   Command,
@@ -15,7 +15,7 @@ import type {
   ModuleSpec,
   Reply,
   RunSpec,
-} from '../../src/core/cell/types.ts';
+} from '../../src/core/cell/spec/types.ts';
 import type { CellId, Fence, NodeId, RunNumber, SessionId } from '../../src/core/lib/ids.ts';
 import { itemsOfList, outputOf, VARIES_VARIABLE } from '../behaviour.ts';
 import { cidsOf } from '../files.ts';

@@ -8,10 +8,10 @@ import {
   FAILURE,
   SKIPPED,
   SUCCESS,
-} from '../../src/core/cell/conditions.ts';
-import type { CellEvent, Condition, ModulePhase, RunSpec } from '../../src/core/cell/types.ts';
+} from '../../src/core/cell/state/conditions.ts';
+import type { CellEvent, Condition, ModulePhase, RunSpec } from '../../src/core/cell/spec/types.ts';
 import type { CellId } from '../../src/core/lib/ids.ts';
-import type { RunRecord } from '../../src/core/cell/state.ts';
+import type { RunRecord } from '../../src/core/cell/state/state.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';
 
 interface FollowedRun {

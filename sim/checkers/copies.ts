@@ -3,14 +3,14 @@
  * holder had it. How many that are is computed here once more, from the specification as it was submitted. Before a run
  * succeeds, somebody has had what it took over from earlier results. And no module begins without its files and its code.
  */
-import type { CellState } from '../../src/core/cell/state.ts';
+import type { CellState } from '../../src/core/cell/state/state.ts';
 import type {
   CellEvent,
   FilesRef,
   ModuleSpec,
   ResultItem,
   RunSpec,
-} from '../../src/core/cell/types.ts';
+} from '../../src/core/cell/spec/types.ts';
 import type { CellId, Cid, NodeId } from '../../src/core/lib/ids.ts';
 import { decodeTree } from '../../src/protocol/tree-codec.ts';
 import type { BlobShelf } from '../blob-store.ts';

@@ -2,7 +2,7 @@
  * S41: of the runs of one `concurrency` group at most one is under way. A run is, from its first claim until it has ended and
  * everything that was told to stop has stopped; who that is tells the ledger.
  */
-import type { CellEvent, Concurrency } from '../../src/core/cell/types.ts';
+import type { CellEvent, Concurrency } from '../../src/core/cell/spec/types.ts';
 import type { CellId, Fence, RunId, RunNumber, SessionId } from '../../src/core/lib/ids.ts';
 import type { Ledger } from '../ledger.ts';
 import type { Applied, Checker, Report } from './checker.ts';

@@ -3,9 +3,9 @@
  * recorded, while the cell was asked are unknown to it: what counts is needed when it begins and when the blob goes.
  * L11: what nobody needs any more goes.
  */
-import { bundleBlobs } from '../../src/core/cell/files.ts';
-import { isRunFinal, type CellState, type RunRecord } from '../../src/core/cell/state.ts';
-import type { FilesRef } from '../../src/core/cell/types.ts';
+import { bundleBlobs } from '../../src/core/cell/spec/files.ts';
+import { isRunFinal, type CellState, type RunRecord } from '../../src/core/cell/state/state.ts';
+import type { FilesRef } from '../../src/core/cell/spec/types.ts';
 import type { CellId, Cid } from '../../src/core/lib/ids.ts';
 import { isSkeinError } from '../../src/errors.ts';
 import { decodeTree } from '../../src/protocol/tree-codec.ts';

@@ -2,7 +2,7 @@
  * S51: all executions of one module of one request get the same idempotency key, in whichever run
  * and cell, and no other execution gets that key. A run from before an upgrade keeps its old keys.
  */
-import { TABLES_LEVEL } from '../../src/core/cell/level.ts';
+import { TABLES_LEVEL } from '../../src/core/cell/spec/level.ts';
 import type { NodeId } from '../../src/core/lib/ids.ts';
 import type { Execution } from '../../src/ports/executor.ts';
 import type { Ledger } from '../ledger.ts';

@@ -1,6 +1,6 @@
 /** All checkers, driven through one probe. */
-import type { RunRecord } from '../../src/core/cell/state.ts';
-import type { CellEvent, Command, Reply } from '../../src/core/cell/types.ts';
+import type { RunRecord } from '../../src/core/cell/state/state.ts';
+import type { CellEvent, Command, Reply } from '../../src/core/cell/spec/types.ts';
 import type { CellId, Cid, LogIndex, MemberId, NodeId, Term } from '../../src/core/lib/ids.ts';
 import type { Entry } from '../../src/core/raft/types.ts';
 import type { RaftEnvelope } from '../../src/protocol/raft-codec.ts';

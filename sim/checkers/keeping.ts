@@ -2,7 +2,7 @@
  * S37: nobody gives up a log with accepted runs unless another disk has all of them. A node whose cell was merged keeps its log
  * until its disk holds the import, or until it has been a worker without a log for a minute.
  */
-import { findRun } from '../../src/core/cell/accessors.ts';
+import { findRun } from '../../src/core/cell/state/accessors.ts';
 import { Hasher } from '../../src/core/lib/hash.ts';
 import type { CellId, LogIndex, RunId, Term } from '../../src/core/lib/ids.ts';
 import { PREVIOUS_LOG_KEPT_MS } from '../../src/runtime/cluster/transit.ts';

@@ -2,8 +2,8 @@
  * S26: whatever grows with load, with silence or with time has a bound. Looks at the memory of the Raft core after every
  * step of a leader (a stalled follower must not grow it) and at the tables of the state now and then.
  */
-import * as cell from '../../src/core/cell/limits.ts';
-import type { CellState } from '../../src/core/cell/state.ts';
+import * as cell from '../../src/core/cell/spec/limits.ts';
+import type { CellState } from '../../src/core/cell/state/state.ts';
 import * as raft from '../../src/core/raft/limits.ts';
 import type { RaftLoad } from '../../src/core/raft/types.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';

@@ -2,7 +2,7 @@
  * After the last fault, with a healthy majority core: L1, L2, L3, L4, L6 and L9. Each bound is the page's own plus what the
  * network needs to notice and to dial again.
  */
-import { isRunFinal } from '../../src/core/cell/state.ts';
+import { isRunFinal } from '../../src/core/cell/state/state.ts';
 import { nodeOfMember, type MemberId, type SessionId } from '../../src/core/lib/ids.ts';
 import { targetVoters } from '../../src/core/raft/autopilot.ts';
 import type { Cluster } from '../cluster.ts';

@@ -4,10 +4,15 @@
  * continue after a newer one has made progress. S50: a run does not continue once a duplicate has
  * succeeded.
  */
-import { cancelledFor, findRun, moduleName } from '../../src/core/cell/accessors.ts';
-import { TABLES_LEVEL } from '../../src/core/cell/level.ts';
+import { cancelledFor, findRun, moduleName } from '../../src/core/cell/state/accessors.ts';
+import { TABLES_LEVEL } from '../../src/core/cell/spec/level.ts';
 import { isOlder } from '../../src/core/cell/merge/group-order.ts';
-import { countOf, isRunFinal, type CellState, type RunRecord } from '../../src/core/cell/state.ts';
+import {
+  countOf,
+  isRunFinal,
+  type CellState,
+  type RunRecord,
+} from '../../src/core/cell/state/state.ts';
 import type { Applied, Checker, Report } from './checker.ts';
 
 interface Successes {

@@ -3,14 +3,19 @@
  * pauses by the events of entries that are applied for the first time, and executions by the ledger; waves are computed
  * here once more, in the slow way. That nobody starves is L2: in the end every module of every run has ended.
  */
-import { isFinal, isRunFinal, type CellState, type RunRecord } from '../../src/core/cell/state.ts';
+import {
+  isFinal,
+  isRunFinal,
+  type CellState,
+  type RunRecord,
+} from '../../src/core/cell/state/state.ts';
 import type {
   CellEvent,
   Limit,
   ModulePhase,
   ModuleSpec,
   RunSpec,
-} from '../../src/core/cell/types.ts';
+} from '../../src/core/cell/spec/types.ts';
 import type { CellId, Fence, NodeId } from '../../src/core/lib/ids.ts';
 import type { ExecutionRecord, Ledger } from '../ledger.ts';
 import type { Applied, Checker, Report } from './checker.ts';

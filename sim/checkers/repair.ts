@@ -2,8 +2,8 @@
  * L13: after the last fault, every artifact, log and submitted file of a retained run that a healthy
  * node has is soon on a second disk.
  */
-import { broughtFiles } from '../../src/core/cell/files.ts';
-import type { CellState } from '../../src/core/cell/state.ts';
+import { broughtFiles } from '../../src/core/cell/spec/files.ts';
+import type { CellState } from '../../src/core/cell/state/state.ts';
 import type { Cid } from '../../src/core/lib/ids.ts';
 import { decodeTree } from '../../src/protocol/tree-codec.ts';
 import { INVENTORY_LEVEL } from '../../src/protocol/blob-codec.ts';

@@ -1,6 +1,6 @@
 /** Requests: S21, and that what a client was told stays true. */
-import { findRun } from '../../src/core/cell/accessors.ts';
-import { hasGivenWay } from '../../src/core/cell/twins.ts';
+import { findRun } from '../../src/core/cell/state/accessors.ts';
+import { hasGivenWay } from '../../src/core/cell/rules/duplicate-runs.ts';
 import type { RunId } from '../../src/core/lib/ids.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';
 

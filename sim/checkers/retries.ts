@@ -2,8 +2,8 @@
  * S38: a module is not tried again on a node where it did not succeed while another one that fits is idle. Looked at when the
  * leader plans, with what it knows in that moment: later the other node may be back, or taken.
  */
-import { nodeProblem } from '../../src/core/cell/node-room.ts';
-import type { ClaimItem } from '../../src/core/cell/types.ts';
+import { nodeProblem } from '../../src/core/cell/state/node-capacity.ts';
+import type { ClaimItem } from '../../src/core/cell/spec/types.ts';
 import type { SessionId } from '../../src/core/lib/ids.ts';
 import type { PlannableSession } from '../../src/core/plan/planner.ts';
 import type { Checker, NodeView, Report } from './checker.ts';

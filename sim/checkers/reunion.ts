@@ -3,9 +3,9 @@
  * one; all that is asked of any healthy cell; S44, every run that a client was told of is there once, and ended as its clients
  * wanted.
  */
-import { findRun } from '../../src/core/cell/accessors.ts';
-import type { CellState, RunRecord } from '../../src/core/cell/state.ts';
-import { TWIN_REASON } from '../../src/core/cell/twins.ts';
+import { findRun } from '../../src/core/cell/state/accessors.ts';
+import type { CellState, RunRecord } from '../../src/core/cell/state/state.ts';
+import { TWIN_REASON } from '../../src/core/cell/rules/duplicate-runs.ts';
 import type { Cluster } from '../cluster.ts';
 import { healNodes } from '../core-heal.ts';
 import { isFormed } from '../formation.ts';

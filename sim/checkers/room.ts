@@ -2,7 +2,7 @@
  * S33: what a node has reserved is what its claims hold that are executed, neither less (then more is given to it than it
  * has) nor more (then a slot stands idle for ever). Those that wait for copies of their files hold nothing.
  */
-import type { CellState, SessionRecord } from '../../src/core/cell/state.ts';
+import type { CellState, SessionRecord } from '../../src/core/cell/state/state.ts';
 import type { Applied, Checker, Report } from './checker.ts';
 
 export class RoomChecker implements Checker {

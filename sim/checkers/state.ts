@@ -1,5 +1,5 @@
 /** States: S15, the same prefix gives the same state on every replica, also by way of snapshots. */
-import { stateHash } from '../../src/core/cell/snapshot.ts';
+import { stateHash } from '../../src/core/cell/snapshot/snapshot.ts';
 import type { CellId, LogIndex } from '../../src/core/lib/ids.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';
 

@@ -3,10 +3,10 @@
  * committed resume is never undone, through snapshots, takeovers and merges. The checker does not
  * look at rows. It works out from write ids which pauses each resume can have known about.
  */
-import { cancelledFor, findRun } from '../../src/core/cell/accessors.ts';
-import { isRunFinal, type CellState } from '../../src/core/cell/state.ts';
-import type { Command } from '../../src/core/cell/types.ts';
-import { writeIdOf } from '../../src/core/cell/writes.ts';
+import { cancelledFor, findRun } from '../../src/core/cell/state/accessors.ts';
+import { isRunFinal, type CellState } from '../../src/core/cell/state/state.ts';
+import type { Command } from '../../src/core/cell/spec/types.ts';
+import { writeIdOf } from '../../src/core/cell/state/writes.ts';
 import type { CellId, NodeId } from '../../src/core/lib/ids.ts';
 import type { Applied, Checker, Report } from './checker.ts';
 

@@ -1,5 +1,5 @@
 /** S46: a write that is applied a second time changes nothing, and gets the reply of the first time. */
-import { writeIdOf } from '../../src/core/cell/writes.ts';
+import { writeIdOf } from '../../src/core/cell/state/writes.ts';
 import type { Applied, Checker, Report } from './checker.ts';
 
 export class WriteChecker implements Checker {

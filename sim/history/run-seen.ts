@@ -1,6 +1,6 @@
 /** What a view of a run says that must never be taken back. */
 import { PASSED_ON_REASON } from '../../src/core/cell/merge/duplicates.ts';
-import { TWIN_REASON } from '../../src/core/cell/twins.ts';
+import { TWIN_REASON } from '../../src/core/cell/rules/duplicate-runs.ts';
 import { Hasher } from '../../src/core/lib/hash.ts';
 import type { RunSeen } from './events.ts';
 

@@ -1,8 +1,8 @@
 /** One client in the simulator: asks a node's runtime and has everything that it asks and is told written down. */
-import { findRun } from '../../src/core/cell/accessors.ts';
-import { hasConditions } from '../../src/core/cell/conditions.ts';
-import { isRunFinal } from '../../src/core/cell/state.ts';
-import type { Json, RunPhase, RunSpec } from '../../src/core/cell/types.ts';
+import { findRun } from '../../src/core/cell/state/accessors.ts';
+import { hasConditions } from '../../src/core/cell/state/conditions.ts';
+import { isRunFinal } from '../../src/core/cell/state/state.ts';
+import type { Json, RunPhase, RunSpec } from '../../src/core/cell/spec/types.ts';
 import type { RunId, RunNumber } from '../../src/core/lib/ids.ts';
 import type { SkeinError } from '../../src/errors.ts';
 import type { NodeRuntime } from '../../src/runtime/node-runtime.ts';

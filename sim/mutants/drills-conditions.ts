@@ -1,7 +1,7 @@
 /** Drills for conditions: who is passed over, who cleans up after a cancel, and who when the leader dies in between. */
-import { FAILURE } from '../../src/core/cell/conditions.ts';
-import { UNDER_ALL } from '../../src/core/cell/limits.ts';
-import type { ModuleSpec } from '../../src/core/cell/types.ts';
+import { FAILURE } from '../../src/core/cell/state/conditions.ts';
+import { UNDER_ALL } from '../../src/core/cell/spec/limits.ts';
+import type { ModuleSpec } from '../../src/core/cell/spec/types.ts';
 import type { SimNode } from '../sim-node.ts';
 import { modulesOf } from '../stage.ts';
 import type { Drill } from './drill.ts';

@@ -1,6 +1,6 @@
 /** Drills for files: copies before a result counts, and what is made again when all of them are lost. */
-import type { ModuleRecord } from '../../src/core/cell/state.ts';
-import type { ModuleFiles } from '../../src/core/cell/types.ts';
+import type { ModuleRecord } from '../../src/core/cell/state/state.ts';
+import type { ModuleFiles } from '../../src/core/cell/spec/types.ts';
 import { VARIES_VARIABLE } from '../behaviour.ts';
 import { bring, bundledRun } from '../bundles.ts';
 import { modulesOf } from '../stage.ts';

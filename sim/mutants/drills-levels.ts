@@ -1,5 +1,5 @@
 /** Drills for versions that work side by side: PROTOCOL §11. */
-import { LEVEL } from '../../src/core/cell/level.ts';
+import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import type { Drill } from './drill.ts';
 
 /** Only the leader has the new version, for longer than it would wait if all had it. */

@@ -1,5 +1,5 @@
 /** Drills for limits, pauses, max-parallel and barriers: how runs stand beside each other. */
-import type { RunPolicy } from '../../src/core/cell/types.ts';
+import type { RunPolicy } from '../../src/core/cell/spec/types.ts';
 import type { RunNumber } from '../../src/core/lib/ids.ts';
 import type { SimNode } from '../sim-node.ts';
 import { modulesOf, type Stage } from '../stage.ts';

@@ -1,6 +1,6 @@
 /** A mutant in the place of those who wait for their commands: the production code stays as it is. */
-import { runIdOf } from '../../src/core/cell/run-id.ts';
-import type { Command } from '../../src/core/cell/types.ts';
+import { runIdOf } from '../../src/core/cell/spec/run-id.ts';
+import type { Command } from '../../src/core/cell/spec/types.ts';
 import { runOfEntry, type CellId, type LogIndex, type Term } from '../../src/core/lib/ids.ts';
 import { Proposals, type ProposalDone } from '../../src/runtime/member/proposals.ts';
 

@@ -1,5 +1,5 @@
 /** Every rule that can be switched off by a flag that only tests set, wherever it lives. */
-import { cellMutants, policyMutants } from '../../src/core/cell/mutants.ts';
+import { cellMutants, policyMutants } from '../../src/core/cell/spec/mutants.ts';
 import { raftMutants } from '../../src/core/raft/mutants.ts';
 import { runtimeMutants } from '../../src/runtime/mutants.ts';
 import { answerMutants } from './early-answers.ts';

@@ -1,5 +1,5 @@
 /** How long the modules of somebody's pipeline take in the simulator, which executes none of them. */
-import type { ModuleSpec } from '../../src/core/cell/types.ts';
+import type { ModuleSpec } from '../../src/core/cell/spec/types.ts';
 import { suggest } from '../../src/pipeline/suggest.ts';
 import { DURATION_FORM, parseDuration } from '../../src/pipeline/units.ts';
 

@@ -1,6 +1,6 @@
 /** One run of one pipeline in a formed cluster, with the faults of a script and nothing else. */
-import { isRunFinal, type RunRecord } from '../../src/core/cell/state.ts';
-import type { RunSpec } from '../../src/core/cell/types.ts';
+import { isRunFinal, type RunRecord } from '../../src/core/cell/state/state.ts';
+import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import type { RunId } from '../../src/core/lib/ids.ts';
 import { uuidV7 } from '../../src/core/lib/uuid-v7.ts';
 import { timingProfiles } from '../../src/options/timing.ts';

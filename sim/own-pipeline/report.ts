@@ -1,5 +1,5 @@
 /** What came of somebody's run, against the same run without faults. */
-import type { RunRecord } from '../../src/core/cell/state.ts';
+import type { RunRecord } from '../../src/core/cell/state/state.ts';
 import { formatDuration } from '../../src/pipeline/units.ts';
 import type { ExecutionRecord } from '../ledger.ts';
 import type { Reign } from '../timeline/leadership.ts';

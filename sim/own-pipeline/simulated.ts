@@ -1,7 +1,7 @@
 /** Somebody's run as the simulator can execute it: the same graph, retries, timeouts and cpu, time instead of work. */
-import { isOwnTool } from '../../src/core/cell/own-tools.ts';
-import { filesOfParam } from '../../src/core/cell/files.ts';
-import type { Json, ModuleSpec, RunSpec } from '../../src/core/cell/types.ts';
+import { isOwnTool } from '../../src/core/cell/spec/builtin-tools.ts';
+import { filesOfParam } from '../../src/core/cell/spec/files.ts';
+import type { Json, ModuleSpec, RunSpec } from '../../src/core/cell/spec/types.ts';
 import { commandOf } from '../behaviour.ts';
 import { checkDurations, durationOf, type Durations } from './durations.ts';
 

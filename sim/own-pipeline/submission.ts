@@ -1,5 +1,5 @@
 /** Somebody who wants a run: asks one node after the other, with the same request key, until one says yes. */
-import type { RunSpec } from '../../src/core/cell/types.ts';
+import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import type { RunId, RunNumber } from '../../src/core/lib/ids.ts';
 import type { SkeinError } from '../../src/errors.ts';
 import type { Cluster } from '../cluster.ts';

@@ -4,7 +4,7 @@
  * vanish: nothing can repair that, so the third says that it is stalled, refuses writes and changes nothing; the one that was
  * replaced long ago is no help. One of the two comes back, and all goes on. (Founding a cell beside it belongs to cells that meet.)
  */
-import type { RunSpec } from '../../src/core/cell/types.ts';
+import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import { modulesOf } from '../stage.ts';
 import type { Scenario } from './scenario.ts';
 

@@ -1,5 +1,5 @@
 /** What the scenarios about a partition of two nodes have in common. */
-import type { Concurrency, ModuleSpec } from '../../src/core/cell/types.ts';
+import type { Concurrency, ModuleSpec } from '../../src/core/cell/spec/types.ts';
 import type { WriteRequest } from '../../src/protocol/messages.ts';
 import type { SimNode } from '../sim-node.ts';
 import { modulesOf } from '../stage.ts';

@@ -2,7 +2,7 @@
  * Three plain machines, one with a GPU label, one with a tool in a version, one with another system. Modules that require one of
  * these run there and nowhere else; one that requires what nobody has waits, without being failed, until such a machine comes.
  */
-import type { ModuleSpec, Requires } from '../../src/core/cell/types.ts';
+import type { ModuleSpec, Requires } from '../../src/core/cell/spec/types.ts';
 import type { ExecutionRecord } from '../ledger.ts';
 import type { SimNode } from '../sim-node.ts';
 import { modulesOf } from '../stage.ts';

@@ -3,7 +3,7 @@
  * it had, which works as long as another one is old. Nobody is given what it cannot read (S36); when the last one is new, the
  * log may hold more. Then a machine comes that nobody upgraded: it works, and is no member.
  */
-import { LEVEL } from '../../src/core/cell/level.ts';
+import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import type { SimNode } from '../sim-node.ts';
 import type { Scenario } from './scenario.ts';
 import type { Scene } from './scene.ts';

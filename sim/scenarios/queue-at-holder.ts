@@ -3,7 +3,7 @@
  * slots. If the modules are short, all four are executed there, two after the other two, though another machine is idle; if
  * they are long, two of them go to the other one and bring the files. Modules without files take the idle slots meanwhile.
  */
-import type { ModuleSpec } from '../../src/core/cell/types.ts';
+import type { ModuleSpec } from '../../src/core/cell/spec/types.ts';
 import { LARGE_OUTPUT } from '../files.ts';
 import type { SimNode } from '../sim-node.ts';
 import { modulesOf } from '../stage.ts';

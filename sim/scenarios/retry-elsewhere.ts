@@ -3,7 +3,7 @@
  * doubled, or answered with another run (redisraft#52, chapter 6 of the thesis). The request key finds the first run; what
  * clients were told has one order (S23).
  */
-import type { RunSpec } from '../../src/core/cell/types.ts';
+import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import { checkHistory } from '../history/check-history.ts';
 import { Recorder } from '../history/recorder.ts';
 import { SimClient, type KnownRun } from '../history/sim-client.ts';

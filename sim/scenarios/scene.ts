@@ -1,7 +1,7 @@
 /** The stage of a scenario: more words than a drill needs, and demands of its own. */
-import { findRun } from '../../src/core/cell/accessors.ts';
+import { findRun } from '../../src/core/cell/state/accessors.ts';
 import type { MemberId, RunId } from '../../src/core/lib/ids.ts';
-import { isRunFinal, type RunRecord } from '../../src/core/cell/state.ts';
+import { isRunFinal, type RunRecord } from '../../src/core/cell/state/state.ts';
 
 import type { Invariant } from '../checkers/checker.ts';
 import type { Broken } from '../core-heal.ts';

@@ -3,7 +3,7 @@
  * power and their disks: the module that made it runs once more, in its next generation, and nothing else does. What the run
  * gives is on two machines when it ends, so the loss of the one that made it costs nothing.
  */
-import type { ModuleFiles } from '../../src/core/cell/types.ts';
+import type { ModuleFiles } from '../../src/core/cell/spec/types.ts';
 import type { Cid } from '../../src/core/lib/ids.ts';
 import { modulesOf } from '../stage.ts';
 import type { Scenario } from './scenario.ts';

@@ -2,7 +2,7 @@
  * Two clusters have accepted one request. They meet while a machine of one is cut off; the twin is cancelled, and removed. Then that
  * machine comes, with the twin as it was before.
  */
-import { findRun } from '../../src/core/cell/accessors.ts';
+import { findRun } from '../../src/core/cell/state/accessors.ts';
 import { modulesOf } from '../stage.ts';
 import type { Scenario } from './scenario.ts';
 import { demandOneCell, twoClusters } from './two-clusters.ts';

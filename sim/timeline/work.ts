@@ -1,7 +1,7 @@
 /** Turns what was applied to a cell's state into lines about runs and modules. */
-import { moduleName as nameOf } from '../../src/core/cell/accessors.ts';
-import type { CellEvent, Command, ModuleSpec, Reply } from '../../src/core/cell/types.ts';
-import type { RunRecord } from '../../src/core/cell/state.ts';
+import { moduleName as nameOf } from '../../src/core/cell/state/accessors.ts';
+import type { CellEvent, Command, ModuleSpec, Reply } from '../../src/core/cell/spec/types.ts';
+import type { RunRecord } from '../../src/core/cell/state/state.ts';
 import { CLAIMS_PER_BATCH_MAX, type Fence, type RunNumber } from '../../src/core/lib/ids.ts';
 import type { Applied } from '../checkers/checker.ts';
 import type { EventKind } from './events.ts';

@@ -2,7 +2,7 @@
 import path from 'node:path';
 import { Readable } from 'node:stream';
 import type { Command } from 'commander';
-import type { BlobFile } from '../core/cell/types.ts';
+import type { BlobFile } from '../core/cell/spec/types.ts';
 import type { Cid } from '../core/lib/ids.ts';
 import { isSkeinError, SkeinError } from '../errors.ts';
 import { SourceFile } from '../io/blobs/source-file.ts';

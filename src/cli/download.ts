@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { Readable } from 'node:stream';
-import type { BlobFolder, FileMarks } from '../core/cell/types.ts';
+import type { BlobFolder, FileMarks } from '../core/cell/spec/types.ts';
 import { SkeinError } from '../errors.ts';
 import { PACKED_BYTES_MAX, unpacked } from '../io/blobs/pack.ts';
 import { mark } from '../io/file-marks.ts';

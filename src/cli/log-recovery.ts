@@ -1,7 +1,7 @@
 /** What `skein log check|recover` do. */
 import { existsSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { isRunFinal } from '../core/cell/state.ts';
+import { isRunFinal } from '../core/cell/state/state.ts';
 import type { NodeId } from '../core/lib/ids.ts';
 import { isSkeinError, SkeinError } from '../errors.ts';
 import { acquireDataDir } from '../io/data-dir/data-dir.ts';

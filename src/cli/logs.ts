@@ -1,6 +1,6 @@
 /** `skein logs RUN [MODULE]`, `module logs`: what modules printed, and with -f what they print. */
 import { Option, type Command } from 'commander';
-import { RETRY_ATTEMPTS_MAX } from '../core/cell/limits.ts';
+import { RETRY_ATTEMPTS_MAX } from '../core/cell/spec/limits.ts';
 import type { RunEventJson } from '../io/http/event-views.ts';
 import { LOG_TAIL_LINES_MAX } from '../io/http/limits.ts';
 import type { RunJson } from '../io/http/run-views.ts';

@@ -1,7 +1,7 @@
 /** `skein node list|view|drain|undrain|vouch`. */
 import type { Command } from 'commander';
 import type { NodeJson, NodeListJson, NodeWorkJson, StatusJson } from '../io/http/cluster-views.ts';
-import { isOwnTool } from '../core/cell/own-tools.ts';
+import { isOwnTool } from '../core/cell/spec/builtin-tools.ts';
 import { exitCodes, type ExitCode } from './exit-codes.ts';
 import { sizeText } from '../core/lib/size-text.ts';
 import { age, oneLine, shortPeer, timeOf, troubleText } from './format.ts';

@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { Option } from 'commander';
-import type { Json } from '../core/cell/types.ts';
+import type { Json } from '../core/cell/spec/types.ts';
 import { SkeinError } from '../errors.ts';
 import type { CliIo } from './io.ts';
 import { PARAMS_FILE_BYTES_MAX } from './limits.ts';

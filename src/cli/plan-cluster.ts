@@ -1,5 +1,5 @@
 /** `pipeline plan --cluster`: where each module would go, by what the last run of the same name tells. */
-import type { RunSpec } from '../core/cell/types.ts';
+import type { RunSpec } from '../core/cell/spec/types.ts';
 import { secondsText } from '../core/lib/seconds-text.ts';
 import { sizeText } from '../core/lib/size-text.ts';
 import type { NodeListJson } from '../io/http/cluster-views.ts';

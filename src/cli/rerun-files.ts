@@ -1,6 +1,6 @@
 /** Parameters of a run that is run again which are files of this machine: they go to the node first. */
 import { join } from 'node:path';
-import type { Json } from '../core/cell/types.ts';
+import type { Json } from '../core/cell/spec/types.ts';
 import { Uploads } from '../io/blobs/uploads.ts';
 import { cacheRoot } from '../io/paths.ts';
 import { loadPipeline } from '../pipeline/load.ts';

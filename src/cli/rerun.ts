@@ -1,6 +1,6 @@
 /** `skein runs rerun RUN`: a finished run once more. */
 import { Option, type Command } from 'commander';
-import type { Json } from '../core/cell/types.ts';
+import type { Json } from '../core/cell/spec/types.ts';
 import type { AcceptedJson } from '../io/http/run-views.ts';
 import type { RunPipelineJson } from '../io/http/spec-views.ts';
 import type { Client } from './client.ts';

@@ -2,9 +2,9 @@
  * How the results of a run are called when all of them go into one folder. A file keeps its name. Where two results have the
  * same one, each has its module in front; so it is too when only one of them was made, as far as the pipeline tells.
  */
-import { takenFiles } from '../core/cell/copies.ts';
-import { filesOf } from '../core/cell/files.ts';
-import type { RunSpec } from '../core/cell/types.ts';
+import { takenFiles } from '../core/cell/state/copies.ts';
+import { filesOf } from '../core/cell/spec/files.ts';
+import type { RunSpec } from '../core/cell/spec/types.ts';
 import type { ModuleJson } from '../io/http/run-views.ts';
 
 /** An output that no other module takes: the run gives it to whoever submitted it. */

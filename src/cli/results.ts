@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { access, constants, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
-import type { BlobFolder, RunSpec } from '../core/cell/types.ts';
+import type { BlobFolder, RunSpec } from '../core/cell/spec/types.ts';
 import { SkeinError } from '../errors.ts';
 import type { ModuleJson, RunJson } from '../io/http/run-views.ts';
 import type { Client } from './client.ts';

@@ -1,12 +1,12 @@
 /** `skein run FILE`: submit, and follow to the end. */
 import { join, resolve } from 'node:path';
 import { Option } from 'commander';
-import { PARALLEL_MAX } from '../core/cell/limits.ts';
-import { PRIORITY_MAX, PRIORITY_MIN } from '../core/cell/policy.ts';
-import { broughtFiles } from '../core/cell/files.ts';
-import { LEVEL } from '../core/cell/level.ts';
-import { needsNewer, reducedTo, unknownAt } from '../core/cell/newer-words.ts';
-import type { Json, RunSpec } from '../core/cell/types.ts';
+import { PARALLEL_MAX } from '../core/cell/spec/limits.ts';
+import { PRIORITY_MAX, PRIORITY_MIN } from '../core/cell/spec/policy.ts';
+import { broughtFiles } from '../core/cell/spec/files.ts';
+import { LEVEL } from '../core/cell/spec/level.ts';
+import { needsNewer, reducedTo, unknownAt } from '../core/cell/spec/versioned-fields.ts';
+import type { Json, RunSpec } from '../core/cell/spec/types.ts';
 import { isSkeinError, SkeinError } from '../errors.ts';
 import { NoUploads, Uploads } from '../io/blobs/uploads.ts';
 import type { AcceptedJson, RunJson } from '../io/http/run-views.ts';

@@ -4,7 +4,7 @@ import { mkdir, open, rename, rm, stat, symlink, type FileHandle } from 'node:fs
 import path from 'node:path';
 import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import type { FileMarks } from '../core/cell/types.ts';
+import type { FileMarks } from '../core/cell/spec/types.ts';
 import { isSkeinError, SkeinError } from '../errors.ts';
 import { writeStream } from '../io/disk/holes.ts';
 import { secondsOf } from '../io/file-marks.ts';

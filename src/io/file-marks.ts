@@ -1,8 +1,8 @@
 /** Modes and times of files, as lists of files tell them and as they are put on a disk. */
 import type { BigIntStats } from 'node:fs';
 import { chmod, utimes } from 'node:fs/promises';
-import { marksOf } from '../core/cell/files.ts';
-import type { FileMarks } from '../core/cell/types.ts';
+import { marksOf } from '../core/cell/spec/files.ts';
+import type { FileMarks } from '../core/cell/spec/types.ts';
 
 const windows = process.platform === 'win32';
 

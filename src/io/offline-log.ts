@@ -1,9 +1,9 @@
 /** Reads a node's log from its data directory without the node: what it recorded, independent of what it says. */
-import { moduleName } from '../core/cell/accessors.ts';
+import { moduleName } from '../core/cell/state/accessors.ts';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { apply, skip } from '../core/cell/cell.ts';
-import type { CellState } from '../core/cell/state.ts';
+import type { CellState } from '../core/cell/state/state.ts';
 import type { Term } from '../core/lib/ids.ts';
 import type { Entry } from '../core/raft/types.ts';
 import { decodeCommand } from '../protocol/command-codec.ts';

@@ -5,7 +5,7 @@
 import { availableParallelism, hostname } from 'node:os';
 import { join } from 'node:path';
 import { randomBytes } from 'node:crypto';
-import type { Capabilities } from '../core/cell/types.ts';
+import type { Capabilities } from '../core/cell/spec/types.ts';
 import type { NodeOptions } from '../options.ts';
 import { evaluateCondition } from '../pipeline/condition.ts';
 import { emptyReads } from '../pipeline/empty-reads.ts';

@@ -8,7 +8,7 @@ import {
   FILES_PER_MODULE_MAX,
   PATTERN_LENGTH_MAX,
   RESTORE_KEYS_MAX,
-} from '../core/cell/limits.ts';
+} from '../core/cell/spec/limits.ts';
 import type { KeyedCache } from '../records/module.ts';
 import { Fields } from './fields.ts';
 import { homeCache } from './home-caches.ts';

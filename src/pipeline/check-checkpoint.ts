@@ -3,8 +3,8 @@ import {
   CHECKPOINT_EVERY_MS_MAX,
   CHECKPOINT_EVERY_MS_MIN,
   PATTERN_LENGTH_MAX,
-} from '../core/cell/limits.ts';
-import type { CheckpointSpec } from '../core/cell/types.ts';
+} from '../core/cell/spec/limits.ts';
+import type { CheckpointSpec } from '../core/cell/spec/types.ts';
 import type { Fields } from './fields.ts';
 import type { PipelineAction } from './model.ts';
 import type { Problems } from './problems.ts';

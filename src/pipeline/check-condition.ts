@@ -1,7 +1,7 @@
 /** Reads `if` and `continue-on-error` of a module. */
-import { SUCCESS } from '../core/cell/conditions.ts';
-import { CONDITION_LENGTH_MAX } from '../core/cell/limits.ts';
-import type { Condition } from '../core/cell/types.ts';
+import { SUCCESS } from '../core/cell/state/conditions.ts';
+import { CONDITION_LENGTH_MAX } from '../core/cell/spec/limits.ts';
+import type { Condition } from '../core/cell/spec/types.ts';
 import { compileCondition } from './condition.ts';
 import { ExpressionProblem, hasExpression, parseTemplate } from './expression-syntax.ts';
 import type { Fields } from './fields.ts';

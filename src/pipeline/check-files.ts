@@ -1,6 +1,6 @@
 /** Reads the files of a module: `outputs` (patterns) and `inputs` (outputs of modules that it needs, and file parameters). */
-import { FILES_PER_MODULE_MAX, PATTERN_LENGTH_MAX } from '../core/cell/limits.ts';
-import type { OutputSpec } from '../core/cell/types.ts';
+import { FILES_PER_MODULE_MAX, PATTERN_LENGTH_MAX } from '../core/cell/spec/limits.ts';
+import type { OutputSpec } from '../core/cell/spec/types.ts';
 import {
   ExpressionProblem,
   hasExpression,

@@ -1,6 +1,6 @@
 /** Reads `foreach`, `fail-fast` and `max-parallel` of a module: a list in the file, one made of parameters, or what a needed module left. */
 import { FunctionCall } from '@actions/expressions/ast';
-import { FOREACH_ITEMS_MAX, PARALLEL_MAX } from '../core/cell/limits.ts';
+import { FOREACH_ITEMS_MAX, PARALLEL_MAX } from '../core/cell/spec/limits.ts';
 import { notedList, notedMap, notedNumber, type Noted } from '../core/lib/written.ts';
 import {
   ExpressionProblem,

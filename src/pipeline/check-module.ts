@@ -1,5 +1,5 @@
 /** Reads one module: its action, needs, requirements and limits. */
-import { GRACE_MS_MAX } from '../core/cell/limits.ts';
+import { GRACE_MS_MAX } from '../core/cell/spec/limits.ts';
 import { checkEnv, type EnvDraft } from './check-env.ts';
 import type { EnvFiles } from './env-files.ts';
 import { checkCache, type CacheDraft } from './check-cache.ts';

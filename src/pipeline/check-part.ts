@@ -1,5 +1,5 @@
 /** Reads a module that stands for all modules of another pipeline: `uses: ./other.yaml` and `with`. */
-import type { OutputSpec } from '../core/cell/types.ts';
+import type { OutputSpec } from '../core/cell/spec/types.ts';
 import { isSkeinError } from '../errors.ts';
 import { isOneName } from './check-outputs.ts';
 import { hasExpression } from './expression-syntax.ts';

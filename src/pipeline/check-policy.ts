@@ -4,9 +4,14 @@ import {
   HEDGE_FACTOR_MIN,
   LIMITS_PER_MODULE_MAX,
   PARALLEL_MAX,
-} from '../core/cell/limits.ts';
-import { ordinaryModule, ordinaryRun, PRIORITY_MAX, PRIORITY_MIN } from '../core/cell/policy.ts';
-import type { Limit, ModulePolicy, RunPolicy } from '../core/cell/types.ts';
+} from '../core/cell/spec/limits.ts';
+import {
+  ordinaryModule,
+  ordinaryRun,
+  PRIORITY_MAX,
+  PRIORITY_MIN,
+} from '../core/cell/spec/policy.ts';
+import type { Limit, ModulePolicy, RunPolicy } from '../core/cell/spec/types.ts';
 import { hasExpression } from './expression-syntax.ts';
 import { describe, Fields } from './fields.ts';
 import type { InputMap, InputNode } from './input.ts';

@@ -1,5 +1,5 @@
 /** Reads `requires`: what a node must have to execute a module. */
-import type { Requires } from '../core/cell/types.ts';
+import type { Requires } from '../core/cell/spec/types.ts';
 import { isVersionRange } from '../core/lib/version-range.ts';
 import { describe, Fields, isReserved } from './fields.ts';
 import { archNames, laterRequiresKeys, osNames, requiresKeys } from './keys.ts';

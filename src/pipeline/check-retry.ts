@@ -1,6 +1,6 @@
 /** Reads `retry`: how often a module is tried, with which waits, and after which failures. */
-import { RETRY_ENDS_MAX, RETRY_FACTOR_MAX } from '../core/cell/limits.ts';
-import type { RetrySpec } from '../core/cell/types.ts';
+import { RETRY_ENDS_MAX, RETRY_FACTOR_MAX } from '../core/cell/spec/limits.ts';
+import type { RetrySpec } from '../core/cell/spec/types.ts';
 import { Fields } from './fields.ts';
 import type { InputNode } from './input.ts';
 import { laterRetryKeys, retryErrors, retryKeys } from './keys.ts';

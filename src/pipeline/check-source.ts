@@ -1,6 +1,6 @@
 /** Reads `source`: of the pipeline, the files beside it that come along; of a module, which of them it gets. */
 import path from 'node:path';
-import { FILES_PER_MODULE_MAX, PATTERN_LENGTH_MAX } from '../core/cell/limits.ts';
+import { FILES_PER_MODULE_MAX, PATTERN_LENGTH_MAX } from '../core/cell/spec/limits.ts';
 import type { Fields } from './fields.ts';
 import type { InputNode } from './input.ts';
 import { SOURCE_PATTERNS_MAX } from './limits.ts';

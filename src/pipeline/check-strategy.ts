@@ -1,5 +1,5 @@
 /** Reads `strategy` of a module: once for each combination of a matrix, in the words of GitHub Actions. */
-import { FOREACH_ITEMS_MAX, PARALLEL_MAX } from '../core/cell/limits.ts';
+import { FOREACH_ITEMS_MAX, PARALLEL_MAX } from '../core/cell/spec/limits.ts';
 import { notedList, type Noted } from '../core/lib/written.ts';
 import { expressionSource, notedOf, type ForeachDraft } from './check-foreach.ts';
 import { strayExclude } from './doubts.ts';

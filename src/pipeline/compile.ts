@@ -1,9 +1,15 @@
 /** From a checked pipeline and parameters to the run that a node accepts. */
 import { stat } from 'node:fs/promises';
 import path from 'node:path';
-import type { ForeachSource } from '../core/cell/foreach-spec.ts';
-import { SOURCE_VARIABLE, sourceParam } from '../core/cell/source.ts';
-import type { Condition, Json, ModuleAction, ModuleSpec, RunSpec } from '../core/cell/types.ts';
+import type { ForeachSource } from '../core/cell/spec/foreach-spec.ts';
+import { SOURCE_VARIABLE, sourceParam } from '../core/cell/spec/source.ts';
+import type {
+  Condition,
+  Json,
+  ModuleAction,
+  ModuleSpec,
+  RunSpec,
+} from '../core/cell/spec/types.ts';
 import { unreachable } from '../core/lib/assert.ts';
 import { SkeinError } from '../errors.ts';
 import { wordsOf, type KeyedCache } from '../records/module.ts';

@@ -1,5 +1,5 @@
 /** The `concurrency` of a run: what the pipeline file says of it, with the parameters of this run. */
-import type { Concurrency, Json } from '../core/cell/types.ts';
+import type { Concurrency, Json } from '../core/cell/spec/types.ts';
 import { SkeinError } from '../errors.ts';
 import { hasExpression, parseTemplate } from './expression-syntax.ts';
 import { evaluateEnv } from './expressions.ts';

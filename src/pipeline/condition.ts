@@ -1,8 +1,8 @@
 /** `if` of a module: which of it is settled when the run is submitted, and what is evaluated when the needs have ended. */
 import { type Expr } from '@actions/expressions';
-import { CANCELLED, FAILURE, SKIPPED, SUCCESS } from '../core/cell/conditions.ts';
-import { UNDER_ALL } from '../core/cell/limits.ts';
-import type { Condition, Json } from '../core/cell/types.ts';
+import { CANCELLED, FAILURE, SKIPPED, SUCCESS } from '../core/cell/state/conditions.ts';
+import { UNDER_ALL } from '../core/cell/spec/limits.ts';
+import type { Condition, Json } from '../core/cell/spec/types.ts';
 import type { EvaluateCondition } from '../ports/conditions.ts';
 import {
   functionsOf,

@@ -1,8 +1,8 @@
 /** What is valid and hardly meant. It is told and not refused, since files that have it have run before. */
-import { conditionText } from '../core/cell/conditions.ts';
-import { fieldsOfItems } from '../core/cell/foreach-spec.ts';
-import { results } from '../core/cell/need-ends.ts';
-import type { ModuleSpec, RunSpec } from '../core/cell/types.ts';
+import { conditionText } from '../core/cell/state/conditions.ts';
+import { fieldsOfItems } from '../core/cell/spec/foreach-spec.ts';
+import { results } from '../core/cell/state/dependency-results.ts';
+import type { ModuleSpec, RunSpec } from '../core/cell/spec/types.ts';
 import { didYouMean, quote } from './problems.ts';
 import { suggest } from './suggest.ts';
 

@@ -21,7 +21,7 @@ import {
 } from '@actions/expressions/ast';
 import type { FunctionInfo } from '@actions/expressions/funcs/info';
 import { TokenType, type Token } from '@actions/expressions/lexer';
-import { FILES_PER_MODULE_MAX } from '../core/cell/limits.ts';
+import { FILES_PER_MODULE_MAX } from '../core/cell/spec/limits.ts';
 import { didYouMean, quote } from './problems.ts';
 import { suggest } from './suggest.ts';
 

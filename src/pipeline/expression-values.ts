@@ -3,7 +3,7 @@
  * expression pays only for the data that it touches.
  */
 import { data } from '@actions/expressions';
-import type { Json } from '../core/cell/types.ts';
+import type { Json } from '../core/cell/spec/types.ts';
 import { notedList, notedMap, rawNumber, type Noted } from '../core/lib/written.ts';
 import type { Meter } from './expression-meter.ts';
 

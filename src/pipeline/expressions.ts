@@ -6,10 +6,10 @@ import { data, Evaluator, type Expr } from '@actions/expressions';
 import { Binary } from '@actions/expressions/ast';
 import { FilteredArray } from '@actions/expressions/filtered_array';
 import { truthy } from '@actions/expressions/result';
-import type { Json } from '../core/cell/types.ts';
+import type { Json } from '../core/cell/spec/types.ts';
 import type { Noted } from '../core/lib/written.ts';
 import { SkeinError } from '../errors.ts';
-import { CANCELLED, FAILURE, SUCCESS } from '../core/cell/conditions.ts';
+import { CANCELLED, FAILURE, SUCCESS } from '../core/cell/state/conditions.ts';
 import { meteredFunctions, type Functions } from './expression-functions.ts';
 import { CHARACTERS_PER_STEP, Meter } from './expression-meter.ts';
 import {
@@ -305,7 +305,7 @@ export class ConditionEvaluation {
   }
 
   /**
-   * Returns the bits of the given standings (`core/cell/conditions.ts`) under which the condition holds.
+   * Returns the bits of the given standings (`core/cell/state/conditions.ts`) under which the condition holds.
    * @throws Error when it cannot be evaluated.
    */
   under(standings: readonly number[], item?: ExpressionContext['item']): number {

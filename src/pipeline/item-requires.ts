@@ -1,5 +1,5 @@
 /** `requires` that differs between the items of a `foreach` or a matrix: `os: ${{ matrix.os }}`. */
-import type { Json, Requires } from '../core/cell/types.ts';
+import type { Json, Requires } from '../core/cell/spec/types.ts';
 import type { Noted } from '../core/lib/written.ts';
 import type { ForeachDraft } from './check-foreach.ts';
 import { checkRequires } from './check-requires.ts';

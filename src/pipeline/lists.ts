@@ -1,7 +1,7 @@
 /** Lists that are made of the parameters when a run is submitted: of a `foreach`, or the combinations of a matrix. */
-import type { ForeachSource } from '../core/cell/foreach-spec.ts';
-import { FOREACH_ITEMS_MAX } from '../core/cell/limits.ts';
-import type { Json } from '../core/cell/types.ts';
+import type { ForeachSource } from '../core/cell/spec/foreach-spec.ts';
+import { FOREACH_ITEMS_MAX } from '../core/cell/spec/limits.ts';
+import type { Json } from '../core/cell/spec/types.ts';
 import { notedList, type Noted } from '../core/lib/written.ts';
 import { SkeinError } from '../errors.ts';
 import { ENTRIES_PER_RECORD_MAX, NAME_LENGTH_MAX } from '../records/limits.ts';

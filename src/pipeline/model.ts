@@ -11,7 +11,7 @@ import type {
   Requires,
   RetrySpec,
   RunPolicy,
-} from '../core/cell/types.ts';
+} from '../core/cell/spec/types.ts';
 import type { InputNode } from './input.ts';
 import type { Matrix } from '../core/lib/matrix.ts';
 import type { KnownParams } from './part-copies.ts';

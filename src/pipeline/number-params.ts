@@ -2,7 +2,7 @@
  * Parameters of type `number` as they were written: `3.10` computes as 3.1, and is `3.10` in a command. What the run carries
  * of them is numbers, so expressions that name such a one get its text in place of the name.
  */
-import type { Json } from '../core/cell/types.ts';
+import type { Json } from '../core/cell/spec/types.ts';
 import { isAsWritten } from '../core/lib/written.ts';
 import {
   hasExpression,

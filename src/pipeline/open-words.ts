@@ -2,9 +2,9 @@
  * Words of a module that may be an expression, as at GitHub: `continue-on-error: ${{ matrix.experimental }}`. They are settled
  * when a run is submitted, so that nodes get plain values.
  */
-import { PARALLEL_MAX } from '../core/cell/limits.ts';
-import type { ForeachSource } from '../core/cell/foreach-spec.ts';
-import type { Json, ModuleSpec } from '../core/cell/types.ts';
+import { PARALLEL_MAX } from '../core/cell/spec/limits.ts';
+import type { ForeachSource } from '../core/cell/spec/foreach-spec.ts';
+import type { Json, ModuleSpec } from '../core/cell/spec/types.ts';
 import { jsonText } from '../core/lib/json-text.ts';
 import { SkeinError } from '../errors.ts';
 import { onlyExpression } from './expression-syntax.ts';

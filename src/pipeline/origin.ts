@@ -5,8 +5,8 @@
  */
 import { createHash } from 'node:crypto';
 import path from 'node:path';
-import type { FilesRef, Json, RunSpec } from '../core/cell/types.ts';
-import { declaredParams, isSourceParam } from '../core/cell/source.ts';
+import type { FilesRef, Json, RunSpec } from '../core/cell/spec/types.ts';
+import { declaredParams, isSourceParam } from '../core/cell/spec/source.ts';
 import { BUNDLES_MAX, BUNDLE_IN_LOG_BYTES_MAX } from './limits.ts';
 import type { Pipeline } from './model.ts';
 import { pipelineToJson } from './to-json.ts';
@@ -18,7 +18,7 @@ import { putBundles, type PutBundle } from './submit-bundles.ts';
 export interface Beside {
   /** By path as written. */
   readonly bundles: Readonly<Record<string, PutBundle>>;
-  /** By parameter (`core/cell/source.ts`). */
+  /** By parameter (`core/cell/spec/source.ts`). */
   readonly sources: Readonly<Record<string, Json>>;
 }
 

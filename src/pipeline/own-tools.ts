@@ -1,9 +1,9 @@
 /** What a module requires of Skein itself. */
-import { requiresOfItems } from '../core/cell/foreach-spec.ts';
-import { needsLevel3 } from '../core/cell/newer-words.ts';
-import { LEVEL_3_TOOL, SOURCE_TOOL } from '../core/cell/own-tools.ts';
-import { SOURCE_VARIABLE } from '../core/cell/source.ts';
-import type { ModuleSpec, Requires } from '../core/cell/types.ts';
+import { requiresOfItems } from '../core/cell/spec/foreach-spec.ts';
+import { needsLevel3 } from '../core/cell/spec/versioned-fields.ts';
+import { LEVEL_3_TOOL, SOURCE_TOOL } from '../core/cell/spec/builtin-tools.ts';
+import { SOURCE_VARIABLE } from '../core/cell/spec/source.ts';
+import type { ModuleSpec, Requires } from '../core/cell/spec/types.ts';
 
 /** Older nodes, which would execute it in another way, are not given it. */
 export function requiringOwnTools(module: ModuleSpec): ModuleSpec {

@@ -1,6 +1,6 @@
 /** Parameters that are files, as people give them: a path, a pattern, or the name of a blob that was put before. */
-import { filesOfParam } from '../core/cell/files.ts';
-import type { BlobFile, FilesRef, FileTree, Json, TreeDetails } from '../core/cell/types.ts';
+import { filesOfParam } from '../core/cell/spec/files.ts';
+import type { BlobFile, FilesRef, FileTree, Json, TreeDetails } from '../core/cell/spec/types.ts';
 import type { Cid } from '../core/lib/ids.ts';
 import type { LocalFile } from './find-source.ts';
 import { PARAM_PATHS_MAX } from './limits.ts';

@@ -1,5 +1,5 @@
 /** Parameters in a YAML or JSON file: the same as when each is given on its own, as text. */
-import type { Json } from '../core/cell/types.ts';
+import type { Json } from '../core/cell/spec/types.ts';
 import { isSkeinError, SkeinError } from '../errors.ts';
 import { readText, type InputNode } from './input.ts';
 import { Problems, quote } from './problems.ts';

@@ -1,5 +1,5 @@
 /** Turns what a person or a program gave into the parameters of one run. */
-import type { Json } from '../core/cell/types.ts';
+import type { Json } from '../core/cell/spec/types.ts';
 import { SkeinError } from '../errors.ts';
 import { paramFault } from './check-params.ts';
 import { filesForm, isFileType, readGivenFiles } from './param-files.ts';

@@ -1,7 +1,7 @@
 /** What `pipeline plan` prints: the waves, who waits for whom, the chain that nothing can shorten, and how long so many workers take. */
-import { conditionText } from '../core/cell/conditions.ts';
-import { modulePolicy, ordinaryRun } from '../core/cell/policy.ts';
-import type { RunSpec } from '../core/cell/types.ts';
+import { conditionText } from '../core/cell/state/conditions.ts';
+import { modulePolicy, ordinaryRun } from '../core/cell/spec/policy.ts';
+import type { RunSpec } from '../core/cell/spec/types.ts';
 import {
   outline,
   planSchedule,

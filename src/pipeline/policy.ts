@@ -1,6 +1,6 @@
 /** Policies on their way from a pipeline file to a run: what is ordinary is left out, and whoever submits may overrule the file. */
-import { ordinaryRun, runPolicy } from '../core/cell/policy.ts';
-import type { ModulePolicy, RunPolicy, RunSpec } from '../core/cell/types.ts';
+import { ordinaryRun, runPolicy } from '../core/cell/spec/policy.ts';
+import type { ModulePolicy, RunPolicy, RunSpec } from '../core/cell/spec/types.ts';
 
 /** What `--priority` and `--max-parallel` say. */
 export interface PolicyOverrides {

@@ -4,8 +4,8 @@
  * modules like all others.
  */
 import path from 'node:path';
-import { NEEDS_PER_RUN_MAX } from '../core/cell/limits.ts';
-import { ordinaryRun } from '../core/cell/policy.ts';
+import { NEEDS_PER_RUN_MAX } from '../core/cell/spec/limits.ts';
+import { ordinaryRun } from '../core/cell/spec/policy.ts';
 import { isAsWritten } from '../core/lib/written.ts';
 import { isSkeinError } from '../errors.ts';
 import { isOneName } from './check-outputs.ts';

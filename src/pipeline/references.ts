@@ -202,7 +202,7 @@ function checkItem([name]: readonly (string | undefined)[], offset: number, { it
     known('property of item', name, new Set(['path', 'name', 'index']), offset);
 }
 
-/** What there is to know of the end of a needed module (`core/cell/need-ends.ts`). */
+/** What there is to know of the end of a needed module (`core/cell/state/dependency-results.ts`). */
 const endNames: readonly string[] = ['result', 'outcome', 'failures'];
 
 function checkNeeds(path: readonly (string | undefined)[], offset: number, scope: Scope): void {

@@ -15,8 +15,8 @@ import {
   PARALLEL_MAX,
   PATTERN_LENGTH_MAX,
   RETRY_ENDS_MAX,
-} from '../core/cell/limits.ts';
-import { PRIORITY_MAX, PRIORITY_MIN } from '../core/cell/policy.ts';
+} from '../core/cell/spec/limits.ts';
+import { PRIORITY_MAX, PRIORITY_MIN } from '../core/cell/spec/policy.ts';
 import { wordSchemas } from '../records/json-schema.ts';
 import {
   archNames,

@@ -1,7 +1,7 @@
 /** Reads `shell` and `working-directory`: of a module, and for all of them in `defaults`. */
 import { Fields } from './fields.ts';
 import { runKeys } from './keys.ts';
-import { PATTERN_LENGTH_MAX } from '../core/cell/limits.ts';
+import { PATTERN_LENGTH_MAX } from '../core/cell/spec/limits.ts';
 import type { RunAction } from './model.ts';
 import { didYouMean, type Problems } from './problems.ts';
 import { interpreterOf, shells } from './shebang.ts';

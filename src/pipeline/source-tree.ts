@@ -1,5 +1,5 @@
 /** The files beside a pipeline as a module gets them: all, or those of one folder. */
-import type { BlobFile, BlobFolder, FileTree } from '../core/cell/types.ts';
+import type { BlobFile, BlobFolder, FileTree } from '../core/cell/spec/types.ts';
 import type { FoundSource } from './find-source.ts';
 import type { NamedBlob } from './param-files.ts';
 

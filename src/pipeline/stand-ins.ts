@@ -1,5 +1,5 @@
 /** Values in place of those that nobody gave, for whoever looks at a pipeline and runs nothing. */
-import type { Json } from '../core/cell/types.ts';
+import type { Json } from '../core/cell/spec/types.ts';
 import { parseCondition, referencesOf } from './expression-syntax.ts';
 import type { ParamSpec, Pipeline } from './model.ts';
 import { isFileType } from './param-files.ts';

@@ -1,5 +1,5 @@
 /** Bundles of a run: small ones travel in it, larger ones are put on a node first, and the run names them. */
-import type { FilesRef } from '../core/cell/types.ts';
+import type { FilesRef } from '../core/cell/spec/types.ts';
 import { sizeText } from '../core/lib/size-text.ts';
 import { isSkeinError, SkeinError } from '../errors.ts';
 import type { Bundle } from './bundle.ts';

@@ -1,8 +1,8 @@
 /** File parameters of a run: found on this machine, put on a node, and from then on known by what they hold. */
 import { access, constants, open } from 'node:fs/promises';
 import path from 'node:path';
-import { fileNames } from '../core/cell/file-names.ts';
-import type { BlobFile, FilesRef, FileTree, Json } from '../core/cell/types.ts';
+import { fileNames } from '../core/cell/spec/file-names.ts';
+import type { BlobFile, FilesRef, FileTree, Json } from '../core/cell/spec/types.ts';
 import { isSkeinError, SkeinError } from '../errors.ts';
 import { FilesProblem, findFiles, stillTheSame, type FoundTree } from './find-files.ts';
 import type { Pipeline } from './model.ts';

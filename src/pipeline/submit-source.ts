@@ -1,6 +1,6 @@
 /** The files beside a pipeline, from where it lies to a node: found before anything is sent, and put there once. */
-import type { Json } from '../core/cell/types.ts';
-import { sourceParam } from '../core/cell/source.ts';
+import type { Json } from '../core/cell/spec/types.ts';
+import { sourceParam } from '../core/cell/spec/source.ts';
 import { isSkeinError, SkeinError } from '../errors.ts';
 import { findSource, SourceProblem, type FoundSource, type LocalFile } from './find-source.ts';
 import { SOURCE_FOLDERS_MAX } from './limits.ts';

@@ -1,5 +1,5 @@
 /** The model as a document of the file format, every default written out; loading it gives the same model again. */
-import type { Json } from '../core/cell/types.ts';
+import type { Json } from '../core/cell/spec/types.ts';
 import { unreachable } from '../core/lib/assert.ts';
 import { rawNumber } from '../core/lib/written.ts';
 import { wordsOf, type KeyedCache } from '../records/module.ts';

@@ -1,7 +1,7 @@
 /** Evaluates what stands behind `if` in a pipeline, for the node that leads. */
-import type { ItemSource } from '../core/cell/foreach.ts';
-import type { NeedEnd } from '../core/cell/need-ends.ts';
-import type { Json } from '../core/cell/types.ts';
+import type { ItemSource } from '../core/cell/rules/foreach.ts';
+import type { NeedEnd } from '../core/cell/state/dependency-results.ts';
+import type { Json } from '../core/cell/spec/types.ts';
 import type { Slice } from '../core/lib/slice.ts';
 
 export interface ConditionContext {
@@ -14,7 +14,7 @@ export interface ConditionContext {
 }
 
 export interface ConditionAnswer {
-  /** Bits: the standings of the needs under which it holds (`core/cell/conditions.ts`). */
+  /** Bits: the standings of the needs under which it holds (`core/cell/state/conditions.ts`). */
   readonly under: number;
   /** The same for each item, when it reads what an item is; else empty. */
   readonly items: Uint8Array;

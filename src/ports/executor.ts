@@ -1,5 +1,5 @@
 /** Runs modules. The real one starts processes through a supervisor; the simulated one draws outcomes from the seed. */
-import type { NeedEnd } from '../core/cell/need-ends.ts';
+import type { NeedEnd } from '../core/cell/state/dependency-results.ts';
 import type { Cid, Fence, RunId, RunNumber } from '../core/lib/ids.ts';
 import type {
   BlobFile,
@@ -9,7 +9,7 @@ import type {
   KeyedCache,
   ModuleSpec,
   Outcome,
-} from '../core/cell/types.ts';
+} from '../core/cell/spec/types.ts';
 
 /** Everything that an executor has to know to run one module once. All files are on this node already. */
 export interface Execution {

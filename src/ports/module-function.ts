@@ -2,7 +2,7 @@
  * Modules written in TypeScript: the function behind `uses: ./file.ts#name`, or one that is registered with
  * `createNode`.
  */
-import type { Json } from '../core/cell/types.ts';
+import type { Json } from '../core/cell/spec/types.ts';
 
 export interface NeededModule {
   readonly outputs: Readonly<Record<string, Json>>;

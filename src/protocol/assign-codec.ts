@@ -1,8 +1,8 @@
 /** Claims for a worker, by hand: the leader writes one for each module that it hands out. */
-import { HOLDERS_MAX, NEED_FAILURES_MAX } from '../core/cell/limits.ts';
-import { results, type NeedEnd } from '../core/cell/need-ends.ts';
-import type { ItemSource } from '../core/cell/foreach.ts';
-import type { FilesRef, Json } from '../core/cell/types.ts';
+import { HOLDERS_MAX, NEED_FAILURES_MAX } from '../core/cell/spec/limits.ts';
+import { results, type NeedEnd } from '../core/cell/state/dependency-results.ts';
+import type { ItemSource } from '../core/cell/rules/foreach.ts';
+import type { FilesRef, Json } from '../core/cell/spec/types.ts';
 import type { Fence, NodeId, RunNumber } from '../core/lib/ids.ts';
 import { flat, type Reader } from './reader.ts';
 import { filesRefFields, readFilesRef } from './spec-codec.ts';
@@ -33,7 +33,7 @@ export interface AssignItem {
   readonly needEnds?: readonly NeedEnd[];
   /** What it asks for after it had too little, bytes. @default what its specification says */
   readonly memory?: number;
-  /** `SKEIN_IDEMPOTENCY_KEY`. @default `legacyKey` in `core/cell/idempotency.ts` */
+  /** `SKEIN_IDEMPOTENCY_KEY`. @default `legacyKey` in `core/cell/state/idempotency.ts` */
   readonly idempotencyKey?: string;
 }
 

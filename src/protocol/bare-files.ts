@@ -2,9 +2,9 @@
  * Messages and log commands as versions of lower levels know them. Level 0 refuses files with marks and details, and items with
  * written numbers; a log below level 2 has no times of executions.
  */
-import { bareFiles, bareOutcome } from '../core/cell/files.ts';
-import type { ItemSource } from '../core/cell/foreach.ts';
-import type { Command, ResultItem } from '../core/cell/types.ts';
+import { bareFiles, bareOutcome } from '../core/cell/spec/files.ts';
+import type { ItemSource } from '../core/cell/rules/foreach.ts';
+import type { Command, ResultItem } from '../core/cell/spec/types.ts';
 import { changed } from '../records/level.ts';
 import type { AssignItem, WorkMessage } from './messages.ts';
 

@@ -1,5 +1,5 @@
 /** What nodes say to each other about blobs, on a channel of its own so that heartbeats never wait behind it. */
-import { CACHE_KEY_LENGTH_MAX, HOLDERS_MAX } from '../core/cell/limits.ts';
+import { CACHE_KEY_LENGTH_MAX, HOLDERS_MAX } from '../core/cell/spec/limits.ts';
 import type { Cid, NodeId } from '../core/lib/ids.ts';
 import { wholeOf } from '../records/positional.ts';
 import {

@@ -4,8 +4,8 @@ import {
   type Command,
   type ResultItem,
   type RunningClaim,
-} from '../core/cell/commands.ts';
-import { HOLDERS_MAX, UNABLE_MAX } from '../core/cell/limits.ts';
+} from '../core/cell/spec/commands.ts';
+import { HOLDERS_MAX, UNABLE_MAX } from '../core/cell/spec/limits.ts';
 import type { NodeId } from '../core/lib/ids.ts';
 import { wholeOf } from '../records/positional.ts';
 import { ENTRY_DATA_BYTES_MAX, LIST_LENGTH_MAX } from './limits.ts';

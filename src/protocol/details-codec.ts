@@ -2,9 +2,9 @@
  * What is known of a tree besides its list (`tree-codec.ts`), itself a blob: marks of its files in the order of the list,
  * symbolic links, folders.
  */
-import type { BlobFile, BlobFolder, FileMarks, FileTree } from '../core/cell/types.ts';
-import { FILES_COUNT_MAX } from '../core/cell/limits.ts';
-import { isSoundMarks, specialMode } from '../core/cell/files.ts';
+import type { BlobFile, BlobFolder, FileMarks, FileTree } from '../core/cell/spec/types.ts';
+import { FILES_COUNT_MAX } from '../core/cell/spec/limits.ts';
+import { isSoundMarks, specialMode } from '../core/cell/spec/files.ts';
 import { Hasher } from '../core/lib/hash.ts';
 import type { Slice } from '../core/lib/slice.ts';
 import { SkeinError } from '../errors.ts';

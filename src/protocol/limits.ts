@@ -1,5 +1,5 @@
 /** Every size limit of the wire and of the log. */
-import { PARTS_PER_SUBMIT_MAX } from '../core/cell/limits.ts';
+import { PARTS_PER_SUBMIT_MAX } from '../core/cell/spec/limits.ts';
 
 /** Encoded command in one log entry; a bigger Submit travels as parts. */
 export const ENTRY_DATA_BYTES_MAX = 256 * 1024;

@@ -5,9 +5,9 @@
  * Types and bytes follow from what is declared here. A new field goes to the end of its message, as `added(…)` with what
  * it means when it is missing; a new message goes to the end of its union, and only to nodes whose level knows it.
  */
-import { replyShape, resultVerdict } from '../core/cell/reply.ts';
-import { ROW_VALUE_LENGTH_MAX, UNABLE_MAX } from '../core/cell/limits.ts';
-import type { FilesRef, Json, ResultItem, RunningClaim } from '../core/cell/types.ts';
+import { replyShape, resultVerdict } from '../core/cell/spec/reply.ts';
+import { ROW_VALUE_LENGTH_MAX, UNABLE_MAX } from '../core/cell/spec/limits.ts';
+import type { FilesRef, Json, ResultItem, RunningClaim } from '../core/cell/spec/types.ts';
 import type { CellId, MemberId, NodeId, RunId } from '../core/lib/ids.ts';
 import type { SnapshotMeta } from '../core/raft/types.ts';
 import { nodeCapabilities, type Capabilities } from '../records/capabilities.ts';
@@ -100,7 +100,7 @@ const progressItem = struct({
   message: name,
 });
 
-/** Identifies a write, so that a resent copy is applied only once (`core/cell/writes.ts`). */
+/** Identifies a write, so that a resent copy is applied only once (`core/cell/state/writes.ts`). */
 const write = added(5, name);
 
 /** What a client may ask of the leader. The specification of a `submit` is in `bytes` of the message. */
@@ -332,7 +332,7 @@ export const bulkMessage = union({
   }),
 });
 
-/** `core/cell/kin.ts` */
+/** `core/cell/state/lineage.ts` */
 const formerCell = struct({ id: cell, last: count, agreed: count });
 
 /** What a node knows of the cell it is in. Rank of cells (PROTOCOL §7) compares established, generation, createdAt, id. */

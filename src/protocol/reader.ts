@@ -5,7 +5,7 @@
  */
 import { decode, encode } from 'cborg';
 import { SkeinError } from '../errors.ts';
-import type { Json } from '../core/cell/types.ts';
+import type { Json } from '../core/cell/spec/types.ts';
 import { wireCbor } from './wire-cbor.ts';
 import { JSON_DEPTH_MAX, LIST_LENGTH_MAX, NAME_LENGTH_MAX, TEXT_LENGTH_MAX } from './limits.ts';
 import { NameTokenizer } from './names.ts';

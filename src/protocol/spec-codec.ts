@@ -11,13 +11,17 @@ import type {
   ModuleSpec,
   Outcome,
   RunSpec,
-} from '../core/cell/types.ts';
+} from '../core/cell/spec/types.ts';
 import { nodeCapabilities } from '../records/capabilities.ts';
 import { moduleTemplate, type ModuleTemplate } from '../records/module.ts';
 import { wholeOf } from '../records/positional.ts';
 import { runRest } from '../records/run.ts';
-import { DIGEST_BYTES, FOREACH_ITEMS_MAX, LISTED_NAMES_LENGTH_MAX } from '../core/cell/limits.ts';
-import { bundleBlobs, knownFields, submittedFiles } from '../core/cell/files.ts';
+import {
+  DIGEST_BYTES,
+  FOREACH_ITEMS_MAX,
+  LISTED_NAMES_LENGTH_MAX,
+} from '../core/cell/spec/limits.ts';
+import { bundleBlobs, knownFields, submittedFiles } from '../core/cell/spec/files.ts';
 import { jsonText } from '../core/lib/json-text.ts';
 import { drained, type Slice } from '../core/lib/slice.ts';
 import type { Cid } from '../core/lib/ids.ts';

@@ -1,8 +1,8 @@
 /** A list of files with paths, itself a blob: what several files of one output are named by. */
-import type { BlobFile } from '../core/cell/types.ts';
+import type { BlobFile } from '../core/cell/spec/types.ts';
 import { drained, type Slice } from '../core/lib/slice.ts';
 import { SkeinError } from '../errors.ts';
-import { FILES_COUNT_MAX } from '../core/cell/limits.ts';
+import { FILES_COUNT_MAX } from '../core/cell/spec/limits.ts';
 import { readCid } from './cid.ts';
 import { BLOB_BYTES_MAX, PATH_LENGTH_MAX, TREE_BYTES_MAX } from './limits.ts';
 import { invalid, type Reader } from './reader.ts';

@@ -1,5 +1,5 @@
 /** Bytes of the messages on the work channel. */
-import { LEVEL } from '../core/cell/level.ts';
+import { LEVEL } from '../core/cell/spec/level.ts';
 import { atLevel } from '../records/level.ts';
 import {
   bareMessage,

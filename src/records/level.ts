@@ -1,4 +1,4 @@
-/** Records as versions of some level know them (`core/cell/level.ts`): what goes to others, or into their log, is made so. */
+/** Records as versions of some level know them (`core/cell/spec/level.ts`): what goes to others, or into their log, is made so. */
 import type { AnyShape, FieldsShape, Infer, StructShape } from './shape.ts';
 
 type Change = (value: any) => unknown;

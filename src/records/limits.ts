@@ -47,7 +47,7 @@ export const CACHE_KEY_WRITTEN_MAX = 4_096;
 export const RESTORE_KEYS_MAX = 10;
 /** An `if`, in characters. @limit pipeline */
 export const CONDITION_LENGTH_MAX = 4_096;
-/** All bits of the standings that a condition can name (`core/cell/conditions.ts`). */
+/** All bits of the standings that a condition can name (`core/cell/state/conditions.ts`). */
 export const UNDER_ALL = 15;
 /** What an item of a list is called, in characters; longer names are cut. */
 export const ITEM_NAME_LENGTH_MAX = 80;

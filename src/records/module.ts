@@ -152,7 +152,7 @@ const foreachSource = union({
   /** Files that came with the run: a parameter whose value is a FilesRef. */
   param: struct({
     param: name,
-    /** What the files are called, one a line (`core/cell/file-names.ts`). */
+    /** What the files are called, one a line (`core/cell/spec/file-names.ts`). */
     names: added(3, text(limits.LISTED_NAMES_LENGTH_MAX)),
   }),
   list: struct({
@@ -177,7 +177,7 @@ const foreach = struct(
   'source',
 );
 
-/** Whether it is executed once what it needs has ended (`core/cell/conditions.ts`). Absent: when all of it has succeeded. */
+/** Whether it is executed once what it needs has ended (`core/cell/state/conditions.ts`). Absent: when all of it has succeeded. */
 const condition = struct({
   /** The expression, for people and for whoever evaluates it. */
   text: text(limits.CONDITION_LENGTH_MAX, 1),

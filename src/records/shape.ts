@@ -1,8 +1,8 @@
 /**
  * The language in which records are declared. A shape is plain data that says what a value may be; its TypeScript type
  * follows from it (`Infer`), and every other form is made by whoever needs it: lists of fields (`positional.ts`), which are
- * the bytes of the wire (`protocol/record-codec.ts`) and the plain form of snapshots and hashes (`core/cell/record-plain.ts`),
- * the reducer's check (`core/cell/record-check.ts`), the schema of HTTP requests (`json-schema.ts`).
+ * the bytes of the wire (`protocol/record-codec.ts`) and the plain form of snapshots and hashes (`core/cell/spec/record-encoding.ts`),
+ * the reducer's check (`core/cell/spec/record-check.ts`), the schema of HTTP requests (`json-schema.ts`).
  *
  * The order of fields is part of the wire and of the log: a new field goes to the end, as `added` (see there).
  */
@@ -101,7 +101,7 @@ export interface AddedShape<T = unknown> extends Typed<T> {
   readonly shape: AnyShape;
   /** What a record means that lacks the field. Without this, the field is optional. */
   readonly missing?: T;
-  /** Level of the first version that knows it (`core/cell/level.ts`). Where that is not understood it is left out. */
+  /** Level of the first version that knows it (`core/cell/spec/level.ts`). Where that is not understood it is left out. */
   readonly since: number;
 }
 
@@ -238,7 +238,7 @@ export function orNull<T>(shape: FieldsShape<T>): OptionalShape<T | null> {
 /**
  * A new field of a record. It is left out for nodes and logs of a level below `since`, so they must get by without it. If a
  * module would do something else without the field, whoever writes it has to refuse it at such a level.
- * @param since level of the first version that knows the field (`core/cell/level.ts`).
+ * @param since level of the first version that knows the field (`core/cell/spec/level.ts`).
  * @param shape everything but `optional` and `mark`: who lacks the field lacks it in all forms.
  * @param missing what a record means that lacks the field. @default the field is optional
  */

@@ -2,11 +2,11 @@
  * What a node offers to its own process: the HTTP server, the CLI and embedding programs all talk to this. Every node
  * answers every call, by itself when it holds the log, else by asking a node that does.
  */
-import type { Terms } from '../core/cell/conditions.ts';
+import type { Terms } from '../core/cell/state/conditions.ts';
 import type { ModuleWords } from '../records/module.ts';
 import type { CellId, Fence, NodeId, RunId } from '../core/lib/ids.ts';
 import type { Trouble } from '../core/lib/trouble.ts';
-import type { Pause } from '../core/cell/state.ts';
+import type { Pause } from '../core/cell/state/state.ts';
 import type {
   Capabilities,
   FilesRef,
@@ -18,7 +18,7 @@ import type {
   RunPhase,
   RunPolicy,
   RunSpec,
-} from '../core/cell/types.ts';
+} from '../core/cell/spec/types.ts';
 import type { ExplainedGroup, Explanation } from '../core/plan/explain.ts';
 import type { LeadLoss } from '../core/plan/loss-words.ts';
 import type { WorkLoss } from '../core/plan/loss.ts';

@@ -4,9 +4,9 @@
  */
 import type { CellId, LogIndex, MemberId, NodeId } from '../core/lib/ids.ts';
 import { isMemberOf, nodeOfMember } from '../core/lib/ids.ts';
-import type { CellState } from '../core/cell/state.ts';
+import type { CellState } from '../core/cell/state/state.ts';
 import type { Succession } from '../core/cell/successor.ts';
-import type { CellEvent } from '../core/cell/types.ts';
+import type { CellEvent } from '../core/cell/spec/types.ts';
 import { mutant } from '../core/lib/mutants.ts';
 import type { Config, Entry } from '../core/raft/types.ts';
 import { isSkeinError } from '../errors.ts';

@@ -1,7 +1,7 @@
 /** What every part of a node shares: identity, ports, and the way to say something to another node. */
 import { Hasher } from '../core/lib/hash.ts';
-import { LEVEL } from '../core/cell/level.ts';
-import type { Capabilities } from '../core/cell/types.ts';
+import { LEVEL } from '../core/cell/spec/level.ts';
+import type { Capabilities } from '../core/cell/spec/types.ts';
 import type { NodeId } from '../core/lib/ids.ts';
 import type { NoteLevel } from '../ports/observer.ts';
 import type { Timer } from '../ports/clock.ts';

@@ -2,9 +2,15 @@
  * How a node is put together: the same class runs in production and in the simulator, only the ports differ.
  * A crash is modelled by dropping the runtime with its ports: a dead incarnation's timers and callbacks never fire.
  */
-import type { CellMutant } from '../core/cell/mutants.ts';
+import type { CellMutant } from '../core/cell/spec/mutants.ts';
 import type { CellId, Fence, LogIndex, NodeId, SessionId, Term } from '../core/lib/ids.ts';
-import type { Capabilities, CellEvent, ClaimItem, Command, Reply } from '../core/cell/types.ts';
+import type {
+  Capabilities,
+  CellEvent,
+  ClaimItem,
+  Command,
+  Reply,
+} from '../core/cell/spec/types.ts';
 import type { Mutants } from '../core/lib/mutants.ts';
 import type { PlannableSession } from '../core/plan/planner.ts';
 import type { RaftMutant } from '../core/raft/mutants.ts';

@@ -1,14 +1,14 @@
 /** The promise face of a node (api.ts) over the callbacks of the runtime. */
-import { absentNodes } from '../core/cell/rivals.ts';
+import { absentNodes } from '../core/cell/merge/diverged-cells.ts';
 import type { NodeId, RunId } from '../core/lib/ids.ts';
 import { nodeOfMember } from '../core/lib/ids.ts';
 import { uuidV7 } from '../core/lib/uuid-v7.ts';
-import { isLatest } from '../core/cell/accessors.ts';
+import { isLatest } from '../core/cell/state/accessors.ts';
 import { leadLoss, lossText } from '../core/plan/loss-words.ts';
 import type { WorkLoss } from '../core/plan/loss.ts';
 import { safetyOf } from '../core/plan/safety.ts';
 import { majorityOf } from '../core/raft/quorum.ts';
-import type { Json, RunPhase, RunSpec } from '../core/cell/types.ts';
+import type { Json, RunPhase, RunSpec } from '../core/cell/spec/types.ts';
 import { isSkeinError, SkeinError, type ErrorCode } from '../errors.ts';
 import { INVENTORY_LEVEL } from '../protocol/blob-codec.ts';
 import { TEXT_LENGTH_MAX } from '../protocol/limits.ts';

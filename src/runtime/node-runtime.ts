@@ -3,7 +3,7 @@
  * The same class runs in production and in the simulator.
  */
 import type { CellId, LogIndex, NodeId, RunId, RunNumber } from '../core/lib/ids.ts';
-import type { CellEvent, Json, RunSpec } from '../core/cell/types.ts';
+import type { CellEvent, Json, RunSpec } from '../core/cell/spec/types.ts';
 import { mutant } from '../core/lib/mutants.ts';
 import { SkeinError } from '../errors.ts';
 import type { LeaderHint, MachineRoom, WriteRequest } from '../protocol/messages.ts';
@@ -42,7 +42,7 @@ import { ReadFloor } from './client/read-floor.ts';
 import { Reads } from './client/reads.ts';
 import { ToldCell } from './client/told-cell.ts';
 import { stepsPerTurn } from './turns.ts';
-import type { PlacedClaim } from '../core/cell/carried-claims.ts';
+import type { PlacedClaim } from '../core/cell/rules/carried-claims.ts';
 import { RunFollowers } from './client/run-followers.ts';
 import { WatchClient, WatchServer } from './client/watch.ts';
 import { UseHistory } from './cluster/use-history.ts';

@@ -17,7 +17,7 @@ import test, { type TestContext } from 'node:test';
 import { Client } from '../../src/cli/client.ts';
 import { SkeinError } from '../../src/errors.ts';
 import { PACKED_BYTES_MAX } from '../../src/io/blobs/pack.ts';
-import type { FilesRef } from '../../src/core/cell/types.ts';
+import type { FilesRef } from '../../src/core/cell/spec/types.ts';
 import { FakeNode, fakeSpec } from '../support/fake-node.ts';
 import { sharedBlobs } from '../support/node-blobs.ts';
 import { TestBed, type CliResult } from './harness.ts';

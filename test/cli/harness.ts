@@ -6,7 +6,7 @@ import { Writable } from 'node:stream';
 import type { TestContext } from 'node:test';
 import type { CliIo, StopSignal } from '../../src/cli/io.ts';
 import { main } from '../../src/cli/main.ts';
-import type { Json } from '../../src/core/cell/types.ts';
+import type { Json } from '../../src/core/cell/spec/types.ts';
 import { listenHttp, type HttpListener } from '../../src/io/http/listen.ts';
 import { socketPathOf } from '../../src/io/paths.ts';
 import type { StartNode } from '../../src/io/running-node.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
-import type { ModuleSpec } from '../../src/core/cell/types.ts';
+import type { ModuleSpec } from '../../src/core/cell/spec/types.ts';
 import { memberId, nodeId, type NodeId } from '../../src/core/lib/ids.ts';
 import { acquireDataDir } from '../../src/io/data-dir/data-dir.ts';
 import { loadNodeKey } from '../../src/io/key/node-key.ts';

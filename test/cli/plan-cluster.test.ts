@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
-import type { FilesRef } from '../../src/core/cell/types.ts';
+import type { FilesRef } from '../../src/core/cell/spec/types.ts';
 import type { Cid } from '../../src/core/lib/ids.ts';
 import type { ClusterPlan } from '../../src/io/submissions/played.ts';
 import { fakeSpec } from '../support/fake-node.ts';

@@ -12,7 +12,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import test, { type TestContext } from 'node:test';
 import { belowPattern, folderBelowPattern, ResultNames } from '../../src/cli/result-names.ts';
-import type { FilesRef, RunSpec } from '../../src/core/cell/types.ts';
+import type { FilesRef, RunSpec } from '../../src/core/cell/spec/types.ts';
 import type { ModuleJson } from '../../src/io/http/run-views.ts';
 import type { FakeNode } from '../support/fake-node.ts';
 import { sharedBlobs } from '../support/node-blobs.ts';

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import test, { type TestContext } from 'node:test';
-import { LEVEL } from '../../src/core/cell/level.ts';
+import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import type { NodeId } from '../../src/core/lib/ids.ts';
 import type { Channel, RedialOutcome, Transport } from '../../src/ports/transport.ts';
 import { MESSAGE_BYTES_MAX } from '../../src/protocol/limits.ts';

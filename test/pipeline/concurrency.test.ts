@@ -1,7 +1,7 @@
 /** Goal: the group of a run is what its file and its parameters make of it, and a group that cannot be is refused. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { Concurrency, Json } from '../../src/core/cell/types.ts';
+import type { Concurrency, Json } from '../../src/core/cell/spec/types.ts';
 import { compileRun } from '../../src/pipeline/compile.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
 import { pipelineToJson } from '../../src/pipeline/to-json.ts';

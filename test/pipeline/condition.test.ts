@@ -1,9 +1,9 @@
 /** `if`: what is settled at submit, and what is evaluated when the needs have ended. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { CANCELLED, FAILURE, SKIPPED, SUCCESS } from '../../src/core/cell/conditions.ts';
-import { UNDER_ALL } from '../../src/core/cell/limits.ts';
-import { plainSuccess } from '../../src/core/cell/need-ends.ts';
+import { CANCELLED, FAILURE, SKIPPED, SUCCESS } from '../../src/core/cell/state/conditions.ts';
+import { UNDER_ALL } from '../../src/core/cell/spec/limits.ts';
+import { plainSuccess } from '../../src/core/cell/state/dependency-results.ts';
 import { drained } from '../../src/core/lib/slice.ts';
 import { compileCondition, evaluateCondition } from '../../src/pipeline/condition.ts';
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { data, wellKnownFunctions } from '@actions/expressions';
 import fc from 'fast-check';
-import type { Json } from '../../src/core/cell/types.ts';
+import type { Json } from '../../src/core/cell/spec/types.ts';
 import { compileRun } from '../../src/pipeline/compile.ts';
 import { evaluateEnv, evaluateOverParams } from '../../src/pipeline/expressions.ts';
 import { failure, load } from './helpers.ts';

@@ -7,7 +7,7 @@ import { isSkeinError } from '../../src/errors.ts';
 import { definePipeline } from '../../src/pipeline/builder.ts';
 import { compileRun } from '../../src/pipeline/compile.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
-import { specProblem } from '../../src/core/cell/run-spec.ts';
+import { specProblem } from '../../src/core/cell/spec/run-spec.ts';
 import { goodCorpus } from './good-corpus.ts';
 import { load, problemsOf } from './helpers.ts';
 

@@ -1,7 +1,7 @@
 /** Goal: a number in a command is what was written, through whatever door it came; to functions and comparisons it is a number. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { Json, RunSpec } from '../../src/core/cell/types.ts';
+import type { Json, RunSpec } from '../../src/core/cell/spec/types.ts';
 import { compileTextWith } from '../../src/io/submissions/compile-text.ts';
 import { parseSubmission, specOfSubmission } from '../../src/io/submissions/read.ts';
 import { compileRun } from '../../src/pipeline/compile.ts';

@@ -1,7 +1,7 @@
 /** Goal: words that may be expressions at GitHub may be so here, and are plain values when the run is submitted. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { unknownAt } from '../../src/core/cell/newer-words.ts';
+import { unknownAt } from '../../src/core/cell/spec/versioned-fields.ts';
 import { compileRun } from '../../src/pipeline/compile.ts';
 import { pipelineToJson } from '../../src/pipeline/to-json.ts';
 import { failure, load, problemsOf } from './helpers.ts';

@@ -1,13 +1,13 @@
 /** The text of a pipeline goes with its run, and makes the same run again, also without the folder that it lay in. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { specProblem } from '../../src/core/cell/run-spec.ts';
-import type { RunSpec } from '../../src/core/cell/types.ts';
+import { specProblem } from '../../src/core/cell/spec/run-spec.ts';
+import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import { compileTextWith } from '../../src/io/submissions/compile-text.ts';
 import { specAtLevel } from '../../src/records/run.ts';
 import { compileRun } from '../../src/pipeline/compile.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
-import { withoutOrigin } from '../../src/core/cell/source.ts';
+import { withoutOrigin } from '../../src/core/cell/spec/source.ts';
 import { paramsAgain, textOf, withOrigin } from '../../src/pipeline/origin.ts';
 import { decodeSpec, encodeSpec } from '../../src/protocol/spec-codec.ts';
 import { submissionPlace } from '../../src/io/submissions/place.ts';

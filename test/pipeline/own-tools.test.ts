@@ -1,9 +1,9 @@
 /** Goal: in a cluster of two versions no node gets a module that it would execute in another way than its pipeline says. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { requiresOf } from '../../src/core/cell/foreach-spec.ts';
-import { lacking, requirementOf } from '../../src/core/cell/matching.ts';
-import { ownTools, SOURCE_TOOL } from '../../src/core/cell/own-tools.ts';
+import { requiresOf } from '../../src/core/cell/spec/foreach-spec.ts';
+import { lacking, requirementOf } from '../../src/core/cell/spec/matching.ts';
+import { ownTools, SOURCE_TOOL } from '../../src/core/cell/spec/builtin-tools.ts';
 import { compileRun } from '../../src/pipeline/compile.ts';
 import { capabilities } from '../core/cell/cells.ts';
 import { load } from './helpers.ts';

@@ -12,8 +12,8 @@ import {
 import path from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import test, { type TestContext } from 'node:test';
-import { filesOfParam, withoutLinked } from '../../src/core/cell/files.ts';
-import { specProblem } from '../../src/core/cell/run-spec.ts';
+import { filesOfParam, withoutLinked } from '../../src/core/cell/spec/files.ts';
+import { specProblem } from '../../src/core/cell/spec/run-spec.ts';
 import type {
   BlobFile,
   BlobFolder,
@@ -21,7 +21,7 @@ import type {
   FileTree,
   Json,
   RunSpec,
-} from '../../src/core/cell/types.ts';
+} from '../../src/core/cell/spec/types.ts';
 import { drained } from '../../src/core/lib/slice.ts';
 import type { NodeBlobs } from '../../src/io/blobs/node-blobs.ts';
 import { compileRun } from '../../src/pipeline/compile.ts';

@@ -1,7 +1,7 @@
 /** Goal: parameters from a command line or a program get their declared types, or a message that helps. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { Json } from '../../src/core/cell/types.ts';
+import type { Json } from '../../src/core/cell/spec/types.ts';
 import { readParamsText } from '../../src/pipeline/params-text.ts';
 import { resolveParams } from '../../src/pipeline/params.ts';
 import { failure, load } from './helpers.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import test, { type TestContext } from 'node:test';
-import type { Json, RunSpec } from '../../src/core/cell/types.ts';
+import type { Json, RunSpec } from '../../src/core/cell/spec/types.ts';
 import { compileRun } from '../../src/pipeline/compile.ts';
 import { evaluateEnv } from '../../src/pipeline/expressions.ts';
 import { loadPipeline, withParts } from '../../src/pipeline/load.ts';

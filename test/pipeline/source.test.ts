@@ -5,10 +5,10 @@ import { chmodSync, mkdirSync, rmSync, symlinkSync, utimesSync, writeFileSync } 
 import { createServer } from 'node:net';
 import path from 'node:path';
 import test, { type TestContext } from 'node:test';
-import { filesOfParam } from '../../src/core/cell/files.ts';
-import { specProblem } from '../../src/core/cell/run-spec.ts';
-import { declaredParams, sourceParam } from '../../src/core/cell/source.ts';
-import type { FileTree, RunSpec } from '../../src/core/cell/types.ts';
+import { filesOfParam } from '../../src/core/cell/spec/files.ts';
+import { specProblem } from '../../src/core/cell/spec/run-spec.ts';
+import { declaredParams, sourceParam } from '../../src/core/cell/spec/source.ts';
+import type { FileTree, RunSpec } from '../../src/core/cell/spec/types.ts';
 import { filesReadFirst } from '../../src/pipeline/beside.ts';
 import { compileRun } from '../../src/pipeline/compile.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';

@@ -1,9 +1,9 @@
 /** Goal: a matrix gives the combinations that it gives in GitHub Actions, and each may ask for another node. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { moduleTitle } from '../../src/core/cell/item-names.ts';
-import { LEVEL } from '../../src/core/cell/level.ts';
-import type { Json } from '../../src/core/cell/types.ts';
+import { moduleTitle } from '../../src/core/cell/spec/item-names.ts';
+import { LEVEL } from '../../src/core/cell/spec/level.ts';
+import type { Json } from '../../src/core/cell/spec/types.ts';
 import { compileRun } from '../../src/pipeline/compile.ts';
 import { decodeSpec, encodeSpec } from '../../src/protocol/spec-codec.ts';
 import { succeeded, TestCell } from '../core/cell/cells.ts';

@@ -10,7 +10,7 @@ import { imageReader } from '../../sim/disk.ts';
 import { scenarios } from '../../sim/scenarios/list.ts';
 import { playScenario } from '../../sim/scenarios/play.ts';
 import { apply, skip } from '../../src/core/cell/cell.ts';
-import { toSections } from '../../src/core/cell/snapshot.ts';
+import { toSections } from '../../src/core/cell/snapshot/snapshot.ts';
 import { decodeCommand } from '../../src/protocol/command-codec.ts';
 import { restoreImage } from '../../src/runtime/member/snapshot-image.ts';
 import { recoverLog } from '../../src/runtime/storage/recover.ts';

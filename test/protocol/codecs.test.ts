@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import fc from 'fast-check';
 import { encode } from 'cborg';
-import { LEVEL } from '../../src/core/cell/level.ts';
+import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import { isSkeinError } from '../../src/errors.ts';
 import { decodeBlob, encodeBlob } from '../../src/protocol/blob-codec.ts';
 import {

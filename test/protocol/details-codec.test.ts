@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
-import { FILES_COUNT_MAX } from '../../src/core/cell/limits.ts';
-import type { BlobFile, FileTree } from '../../src/core/cell/types.ts';
+import { FILES_COUNT_MAX } from '../../src/core/cell/spec/limits.ts';
+import type { BlobFile, FileTree } from '../../src/core/cell/spec/types.ts';
 import { drained } from '../../src/core/lib/slice.ts';
 import { isSkeinError } from '../../src/errors.ts';
 import { cidOf } from '../../src/protocol/cid.ts';

@@ -8,7 +8,7 @@ import type {
   Outcome,
   ResultItem,
   RunSpec,
-} from '../../src/core/cell/types.ts';
+} from '../../src/core/cell/spec/types.ts';
 import type { Config, RaftMessage } from '../../src/core/raft/types.ts';
 import type { Beacon, BulkMessage, LeaderHint, WorkMessage } from '../../src/protocol/messages.ts';
 

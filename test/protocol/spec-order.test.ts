@@ -1,8 +1,8 @@
 /** Equal specifications are equal bytes, and replicas keep the same bytes of a run that has ended, whatever they were restored from. */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
-import { fromSections, stateHash, toSections } from '../../src/core/cell/snapshot.ts';
-import type { RunSpec } from '../../src/core/cell/types.ts';
+import { fromSections, stateHash, toSections } from '../../src/core/cell/snapshot/snapshot.ts';
+import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import { decodeSpec, encodeSpec } from '../../src/protocol/spec-codec.ts';
 import { cellHooks } from '../../src/runtime/member/snapshot-image.ts';
 import { module, TestCell } from '../core/cell/cells.ts';

@@ -1,9 +1,9 @@
 /** Goal: what only a later version understands comes with a higher level, so that no older node is given it. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { LEVEL } from '../../src/core/cell/level.ts';
-import { SNAPSHOT_FORMAT, SNAPSHOT_FORMAT_MIN } from '../../src/core/cell/limits.ts';
-import { toSections } from '../../src/core/cell/snapshot.ts';
+import { LEVEL } from '../../src/core/cell/spec/level.ts';
+import { SNAPSHOT_FORMAT, SNAPSHOT_FORMAT_MIN } from '../../src/core/cell/spec/limits.ts';
+import { toSections } from '../../src/core/cell/snapshot/snapshot.ts';
 import { WIRE_VERSION } from '../../src/io/libp2p/limits.ts';
 import { TestCell } from '../core/cell/cells.ts';
 import { commands, workMessages } from './samples.ts';

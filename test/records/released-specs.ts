@@ -1,6 +1,6 @@
 /** Specifications with every kind of field, whose bytes commit 64ead81 wrote (`released-64ead81.json`). */
 import { spec } from '../protocol/samples.ts';
-import type { ModuleSpec, RunSpec } from '../../src/core/cell/types.ts';
+import type { ModuleSpec, RunSpec } from '../../src/core/cell/spec/types.ts';
 
 const plain: ModuleSpec = {
   name: 'plain',

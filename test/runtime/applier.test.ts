@@ -1,9 +1,9 @@
 /** Goal: entries are applied in order and once; behind a large one they wait, and the loop goes on meanwhile. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { stateHash } from '../../src/core/cell/snapshot.ts';
-import { createCell, withoutParts, type CellState } from '../../src/core/cell/state.ts';
-import type { Command } from '../../src/core/cell/types.ts';
+import { stateHash } from '../../src/core/cell/snapshot/snapshot.ts';
+import { createCell, withoutParts, type CellState } from '../../src/core/cell/state/state.ts';
+import type { Command } from '../../src/core/cell/spec/types.ts';
 import { nodeId } from '../../src/core/lib/ids.ts';
 import type { Slice } from '../../src/core/lib/slice.ts';
 import type { Entry } from '../../src/core/raft/types.ts';

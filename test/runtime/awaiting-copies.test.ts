@@ -1,10 +1,10 @@
 /** Results that wait for copies of their files: when they are sent, and what they then say. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { LEVEL } from '../../src/core/cell/level.ts';
-import { HOLDERS_MAX, UNABLE_MAX } from '../../src/core/cell/limits.ts';
+import { LEVEL } from '../../src/core/cell/spec/level.ts';
+import { HOLDERS_MAX, UNABLE_MAX } from '../../src/core/cell/spec/limits.ts';
 import { nodeId, type NodeId } from '../../src/core/lib/ids.ts';
-import type { ResultItem } from '../../src/core/cell/types.ts';
+import type { ResultItem } from '../../src/core/cell/spec/types.ts';
 import { cidOf } from '../../src/protocol/cid.ts';
 import { decodeWork, encodeWork } from '../../src/protocol/work-codec.ts';
 import { AwaitingCopies } from '../../src/runtime/worker/awaiting-copies.ts';

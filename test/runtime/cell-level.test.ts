@@ -1,9 +1,9 @@
 /** Goal: the log holds what all members understand; that rises when the last one is new, and older nodes are no members then. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { LEVEL } from '../../src/core/cell/level.ts';
+import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import { memberId, nodeId } from '../../src/core/lib/ids.ts';
-import type { Command } from '../../src/core/cell/types.ts';
+import type { Command } from '../../src/core/cell/spec/types.ts';
 import { CellLevel } from '../../src/runtime/leader/cell-level.ts';
 import type { ProposalDone } from '../../src/runtime/member/proposals.ts';
 import type { Replica } from '../../src/runtime/member/replica.ts';

@@ -1,7 +1,7 @@
 /** Checkpoints are recorded when they outlive their node; what an execution had got when it ended, at once. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { Command, FilesRef } from '../../src/core/cell/types.ts';
+import type { Command, FilesRef } from '../../src/core/cell/spec/types.ts';
 import { nodeId, type Fence, type NodeId, type RunNumber } from '../../src/core/lib/ids.ts';
 import { cidOf } from '../../src/protocol/cid.ts';
 import { CheckpointIntake } from '../../src/runtime/leader/checkpoint-intake.ts';

@@ -1,7 +1,7 @@
 /** Goal: the leader evaluates any amount of conditions a slice at a time, and one run's conditions do not hold up another's. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { Decision } from '../../src/core/cell/types.ts';
+import type { Decision } from '../../src/core/cell/spec/types.ts';
 import type { RunNumber } from '../../src/core/lib/ids.ts';
 import { compileCondition, evaluateCondition } from '../../src/pipeline/condition.ts';
 import { Conditions } from '../../src/runtime/leader/conditions.ts';

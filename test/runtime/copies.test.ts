@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import test from 'node:test';
-import type { ModuleFiles, ModuleSpec } from '../../src/core/cell/types.ts';
-import type { ModuleRecord, RunRecord } from '../../src/core/cell/state.ts';
+import type { ModuleFiles, ModuleSpec } from '../../src/core/cell/spec/types.ts';
+import type { ModuleRecord, RunRecord } from '../../src/core/cell/state/state.ts';
 import type { Cid, NodeId } from '../../src/core/lib/ids.ts';
 import { explain } from '../../src/core/plan/explain.ts';
 import { cidOf } from '../../src/protocol/cid.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { EXHAUSTED_MAX, judged } from '../../src/runtime/leader/exhausted.ts';
-import type { CellState } from '../../src/core/cell/state.ts';
-import type { ResultItem } from '../../src/core/cell/types.ts';
+import type { CellState } from '../../src/core/cell/state/state.ts';
+import type { ResultItem } from '../../src/core/cell/spec/types.ts';
 
 function item(code: string, exitCode: number | null, tail: string): ResultItem {
   return {

@@ -5,7 +5,7 @@ import { drained } from '../../src/core/lib/slice.ts';
 import type { Cluster } from '../../sim/cluster.ts';
 import { leaderOf, steadyCluster } from '../../sim/scenarios/steady.ts';
 import type { SimNode } from '../../sim/sim-node.ts';
-import type { ModuleSpec, RunSpec } from '../../src/core/cell/types.ts';
+import type { ModuleSpec, RunSpec } from '../../src/core/cell/spec/types.ts';
 import type { RunEvent } from '../../src/runtime/api.ts';
 import { Explainer } from '../../src/core/plan/explain.ts';
 import { runExplanation } from '../../src/runtime/client/explanations.ts';

@@ -1,5 +1,5 @@
 /** A node context on virtual time whose transport only records what is sent. */
-import { LEVEL } from '../../src/core/cell/level.ts';
+import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import { nodeId, type NodeId } from '../../src/core/lib/ids.ts';
 import { timingProfiles } from '../../src/options/timing.ts';
 import type { Executor } from '../../src/ports/executor.ts';

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { decode, encode } from 'cborg';
-import { LEVEL } from '../../src/core/cell/level.ts';
+import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import { nodeId, type CellId, type NodeId, type RunId } from '../../src/core/lib/ids.ts';
-import type { Command, Json, Reply } from '../../src/core/cell/types.ts';
+import type { Command, Json, Reply } from '../../src/core/cell/spec/types.ts';
 import { SkeinError } from '../../src/errors.ts';
 import { cidOf } from '../../src/protocol/cid.ts';
 import type { LeaderHint, WorkMessage } from '../../src/protocol/messages.ts';

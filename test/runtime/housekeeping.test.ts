@@ -5,8 +5,8 @@ import { isSkeinError } from '../../src/errors.ts';
 import { PART_KEPT_MS, RECENT_MS, SWEEP_EVERY_MS } from '../../src/runtime/blobs/limits.ts';
 import type { SimNode } from '../../sim/sim-node.ts';
 import { modulesOf } from '../../sim/stage.ts';
-import type { RunRecord } from '../../src/core/cell/state.ts';
-import type { ModuleFiles } from '../../src/core/cell/types.ts';
+import type { RunRecord } from '../../src/core/cell/state/state.ts';
+import type { ModuleFiles } from '../../src/core/cell/spec/types.ts';
 import { file, Lab, MIB } from './blob-lab.ts';
 
 const MONTH_MS = 30 * 86_400_000;

@@ -1,8 +1,8 @@
 /** Goal: who asks for a run again gets it, whatever version made it, and who asks for another one does not. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { RunRecord } from '../../src/core/cell/state.ts';
-import type { RunSpec } from '../../src/core/cell/types.ts';
+import type { RunRecord } from '../../src/core/cell/state/state.ts';
+import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import { drained } from '../../src/core/lib/slice.ts';
 import { compileRun } from '../../src/pipeline/compile.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';

@@ -1,8 +1,8 @@
 /** Goal: a merge chunk of any valid size reaches the log in step with the commit, and a blocked merge says why, once. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { MERGE_CHUNK_BYTES_MAX } from '../../src/core/cell/limits.ts';
-import type { Command, Reply } from '../../src/core/cell/types.ts';
+import { MERGE_CHUNK_BYTES_MAX } from '../../src/core/cell/spec/limits.ts';
+import type { Command, Reply } from '../../src/core/cell/spec/types.ts';
 import { cellId, nodeId } from '../../src/core/lib/ids.ts';
 import { RUN_BYTES_MAX } from '../../src/protocol/limits.ts';
 import type { CellSighting, ClientRequest } from '../../src/protocol/messages.ts';

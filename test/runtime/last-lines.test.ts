@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
-import type { LogRef } from '../../src/core/cell/types.ts';
+import type { LogRef } from '../../src/core/cell/spec/types.ts';
 import { nodeId, type Cid, type RunId } from '../../src/core/lib/ids.ts';
 import { cutMark } from '../../src/core/lib/log-mark.ts';
 import type { LogEvent, LogOptions } from '../../src/runtime/api.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { nodeId, type Cid, type NodeId, type RunNumber } from '../../src/core/lib/ids.ts';
-import type { Command, ModuleFiles, Outcome } from '../../src/core/cell/types.ts';
+import type { Command, ModuleFiles, Outcome } from '../../src/core/cell/spec/types.ts';
 import { Copies } from '../../src/runtime/leader/copies.ts';
 import type { CopyRequest } from '../../src/runtime/blobs/copy-requests.ts';
 import {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { nodeId } from '../../src/core/lib/ids.ts';
-import type { ClaimItem, Command } from '../../src/core/cell/types.ts';
+import type { ClaimItem, Command } from '../../src/core/cell/spec/types.ts';
 import { Leader } from '../../src/runtime/leader/leader.ts';
 import type { ProposalDone } from '../../src/runtime/member/proposals.ts';
 import type { Replica } from '../../src/runtime/member/replica.ts';

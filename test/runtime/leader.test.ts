@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { nodeId, type Cid, type Fence, type SessionId } from '../../src/core/lib/ids.ts';
-import { inputsHashOf } from '../../src/core/cell/inputs.ts';
-import type { Command, ResultItem, RunningClaim } from '../../src/core/cell/types.ts';
+import { inputsHashOf } from '../../src/core/cell/state/inputs.ts';
+import type { Command, ResultItem, RunningClaim } from '../../src/core/cell/spec/types.ts';
 import type { WorkMessage } from '../../src/protocol/messages.ts';
 import { InventoryRequests } from '../../src/runtime/blobs/inventory-requests.ts';
 import { Leader } from '../../src/runtime/leader/leader.ts';

@@ -1,9 +1,9 @@
 /** Copies that the log does not count: logs, checkpoints, what came with a run. Who is asked, when again, and how many at a time. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { inputsHashOf } from '../../src/core/cell/inputs.ts';
+import { inputsHashOf } from '../../src/core/cell/state/inputs.ts';
 import { nodeId, type Cid, type NodeId, type RunNumber } from '../../src/core/lib/ids.ts';
-import type { FilesRef, LogRef } from '../../src/core/cell/types.ts';
+import type { FilesRef, LogRef } from '../../src/core/cell/spec/types.ts';
 import type { CopyEnd, CopyRequest } from '../../src/runtime/blobs/copy-requests.ts';
 import {
   LOGS_SETTLE_MS,

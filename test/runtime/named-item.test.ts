@@ -1,7 +1,7 @@
 /** Goal: whoever reads that an item of a list failed knows which file or value that was. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { Json } from '../../src/core/cell/types.ts';
+import type { Json } from '../../src/core/cell/spec/types.ts';
 import type { Cid } from '../../src/core/lib/ids.ts';
 import { namingItem } from '../../src/runtime/worker/named-item.ts';
 import { failed, module, succeeded } from '../core/cell/cells.ts';

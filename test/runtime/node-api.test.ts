@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { leaderOf, steadyCluster } from '../../sim/scenarios/steady.ts';
 import type { SimNode } from '../../sim/sim-node.ts';
-import type { Json, RunSpec } from '../../src/core/cell/types.ts';
+import type { Json, RunSpec } from '../../src/core/cell/spec/types.ts';
 import { isSkeinError, SkeinError } from '../../src/errors.ts';
 import type { RunEvent } from '../../src/runtime/api.ts';
 import { RuntimeNodeApi } from '../../src/runtime/node-api.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { RunId } from '../../src/core/lib/ids.ts';
-import type { Command } from '../../src/core/cell/types.ts';
+import type { Command } from '../../src/core/cell/spec/types.ts';
 import type { Clock } from '../../src/ports/clock.ts';
 import { encodeSpec } from '../../src/protocol/spec-codec.ts';
 import { Assembler } from '../../src/runtime/client/assembler.ts';

@@ -1,7 +1,7 @@
 /** Which Raft messages leave when a turn is over, and which wait to leave together. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { CellEvent } from '../../src/core/cell/types.ts';
+import type { CellEvent } from '../../src/core/cell/spec/types.ts';
 import {
   memberId,
   nodeId,

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { nodeId } from '../../src/core/lib/ids.ts';
-import type { Command, ResultItem, ResultVerdict } from '../../src/core/cell/types.ts';
+import type { Command, ResultItem, ResultVerdict } from '../../src/core/cell/spec/types.ts';
 import type { ProposalDone } from '../../src/runtime/member/proposals.ts';
 import type { Replica } from '../../src/runtime/member/replica.ts';
 import { ResultIntake } from '../../src/runtime/leader/result-intake.ts';

@@ -1,8 +1,8 @@
 /** All modules of a run as columns. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { anyRequires } from '../../src/core/cell/matching.ts';
-import { LEVEL } from '../../src/core/cell/level.ts';
+import { anyRequires } from '../../src/core/cell/spec/matching.ts';
+import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import { Slice } from '../../src/core/lib/slice.ts';
 import { newestSequence } from '../../src/runtime/client/event-feed.ts';
 import { answerInSlices, answerQuery } from '../../src/runtime/client/queries.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { memberId, nodeId, type MemberId, type NodeId } from '../../src/core/lib/ids.ts';
-import type { Command } from '../../src/core/cell/types.ts';
+import type { Command } from '../../src/core/cell/spec/types.ts';
 import { LeaderSessions } from '../../src/runtime/leader/leader-sessions.ts';
 import type { ProposalDone } from '../../src/runtime/member/proposals.ts';
 import type { Replica } from '../../src/runtime/member/replica.ts';

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import test from 'node:test';
-import { inputsHashOf } from '../../src/core/cell/inputs.ts';
-import type { FilesRef, Json, ModuleSpec, RunSpec } from '../../src/core/cell/types.ts';
+import { inputsHashOf } from '../../src/core/cell/state/inputs.ts';
+import type { FilesRef, Json, ModuleSpec, RunSpec } from '../../src/core/cell/spec/types.ts';
 import type { Cid } from '../../src/core/lib/ids.ts';
 import { isSkeinError } from '../../src/errors.ts';
 import { cidOf } from '../../src/protocol/cid.ts';

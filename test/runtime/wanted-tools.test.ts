@@ -1,7 +1,7 @@
 /** Goal: nodes are told of the programs that live runs require, and of no others. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { SOURCE_TOOL } from '../../src/core/cell/own-tools.ts';
+import { SOURCE_TOOL } from '../../src/core/cell/spec/builtin-tools.ts';
 import { WANTED_TOOLS_MAX } from '../../src/protocol/limits.ts';
 import { wantedTools } from '../../src/runtime/leader/wanted-tools.ts';
 import { module, TestCell, type ModuleSketch } from '../core/cell/cells.ts';

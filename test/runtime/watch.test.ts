@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { nodeId, type NodeId } from '../../src/core/lib/ids.ts';
-import type { CellState } from '../../src/core/cell/state.ts';
+import type { CellState } from '../../src/core/cell/state/state.ts';
 import type { WorkMessage } from '../../src/protocol/messages.ts';
 import type { RunEvent } from '../../src/runtime/api.ts';
 import { EventFeed, newestSequence } from '../../src/runtime/client/event-feed.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { nodeId, type Cid, type Fence, type NodeId, type RunId } from '../../src/core/lib/ids.ts';
-import type { FilesRef, Outcome, RunSpec } from '../../src/core/cell/types.ts';
+import type { FilesRef, Outcome, RunSpec } from '../../src/core/cell/spec/types.ts';
 import type { Execution, Executor } from '../../src/ports/executor.ts';
 import type { WantedTool } from '../../src/core/lib/wanted-tool.ts';
 import type { ToolFinder } from '../../src/ports/tools.ts';

@@ -4,7 +4,7 @@ import test from 'node:test';
 import { leaderOf, steadyCluster } from '../../sim/scenarios/steady.ts';
 import type { SimNode } from '../../sim/sim-node.ts';
 import { Stage } from '../../sim/stage.ts';
-import type { RunSpec } from '../../src/core/cell/types.ts';
+import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import { isSkeinError } from '../../src/errors.ts';
 import { RuntimeNodeApi } from '../../src/runtime/node-api.ts';
 import { module, spec } from '../core/cell/cells.ts';

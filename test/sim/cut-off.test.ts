@@ -1,7 +1,7 @@
 /** What a node shows while it hears no majority: what it last knew, and of when that is. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { Json } from '../../src/core/cell/types.ts';
+import type { Json } from '../../src/core/cell/spec/types.ts';
 import { RuntimeNodeApi } from '../../src/runtime/node-api.ts';
 import type { SimNode } from '../../sim/sim-node.ts';
 import { modulesOf, Stage } from '../../sim/stage.ts';

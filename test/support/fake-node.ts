@@ -1,10 +1,10 @@
 /** A node in memory that obeys the test: what the CLI and the HTTP API are tried against. */
 import { nodeId, type NodeId, type RunId } from '../../src/core/lib/ids.ts';
-import type { ModulePhase, RunPhase, RunSpec } from '../../src/core/cell/types.ts';
+import type { ModulePhase, RunPhase, RunSpec } from '../../src/core/cell/spec/types.ts';
 import { SkeinError } from '../../src/errors.ts';
 import { leadLoss, lossText } from '../../src/core/plan/loss-words.ts';
 import type { WorkLoss } from '../../src/core/plan/loss.ts';
-import { ordinaryRun } from '../../src/core/cell/policy.ts';
+import { ordinaryRun } from '../../src/core/cell/spec/policy.ts';
 import type {
   CacheView,
   Activity,

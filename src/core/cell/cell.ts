@@ -5,33 +5,33 @@
 import { assert, unreachable } from '../lib/assert.ts';
 import type { CellId, LogIndex } from '../lib/ids.ts';
 import { drained, type Slice } from '../lib/slice.ts';
-import { adopt } from './adopt.ts';
-import { checkpoint } from './checkpoints.ts';
-import { claimBatch, release } from './claims.ts';
-import { awaitCopies } from './awaiting-copies.ts';
-import { holders } from './copies.ts';
-import { decide } from './decide.ts';
-import { cancelRun } from './finish.ts';
-import { removeRun, retire } from './retention.ts';
-import { hedgeBatch } from './hedges.ts';
-import { invalidate } from './invalidate.ts';
-import { TABLES_LEVEL } from './level.ts';
-import { ITEMS_PER_ENTRY_MAX, NAME_LENGTH_MAX, NOW_MAX_MS } from './limits.ts';
-import { raiseLevel } from './migration.ts';
-import { nodeDrain, queuePause, runPause } from './pause.ts';
-import { ok, refuse, type Applied } from './reply.ts';
-import { results } from './results.ts';
-import { addAbsent, endRival, insist, vouch } from './rivals.ts';
-import { reuse } from './reuse.ts';
-import { sessionExpire, sessionOpen } from './sessions.ts';
-import { isRunFinal, timeAfter, type CellState } from './state.ts';
-import { prepareSubmit, submit, submitPart, type PreparedRun } from './submit.ts';
+import { adopt } from './merge/import.ts';
+import { checkpoint } from './rules/checkpoints.ts';
+import { claimBatch, release } from './rules/claims.ts';
+import { awaitCopies } from './rules/awaiting-copies.ts';
+import { holders } from './state/copies.ts';
+import { decide } from './rules/decide.ts';
+import { cancelRun } from './rules/finish.ts';
+import { removeRun, retire } from './rules/retention.ts';
+import { hedgeBatch } from './rules/hedges.ts';
+import { invalidate } from './rules/invalidate.ts';
+import { TABLES_LEVEL } from './spec/level.ts';
+import { ITEMS_PER_ENTRY_MAX, NAME_LENGTH_MAX, NOW_MAX_MS } from './spec/limits.ts';
+import { raiseLevel } from './rules/migration.ts';
+import { nodeDrain, queuePause, runPause } from './rules/pause.ts';
+import { ok, refuse, type Applied } from './spec/reply.ts';
+import { results } from './rules/results.ts';
+import { addAbsent, endRival, insist, vouch } from './merge/diverged-cells.ts';
+import { reuse } from './rules/reuse.ts';
+import { sessionExpire, sessionOpen } from './rules/sessions.ts';
+import { isRunFinal, timeAfter, type CellState } from './state/state.ts';
+import { prepareSubmit, submit, submitPart, type PreparedRun } from './rules/submit.ts';
 import { put, remove } from './tables/rows.ts';
-import type { CellEvent, Command } from './types.ts';
-import { applyOnce } from './writes.ts';
+import type { CellEvent, Command } from './spec/types.ts';
+import { applyOnce } from './state/writes.ts';
 
-export type { Applied } from './reply.ts';
-export type { CellState } from './state.ts';
+export type { Applied } from './spec/reply.ts';
+export type { CellState } from './state/state.ts';
 
 /**
  * Applies the command of log entry `index` to `state`, in place.

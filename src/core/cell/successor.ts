@@ -6,12 +6,12 @@ import { assert } from '../lib/assert.ts';
 import type { CellId, LogIndex, NodeId } from '../lib/ids.ts';
 import { mutant } from '../lib/mutants.ts';
 import { skip } from './cell.ts';
-import { leapFences } from './fences.ts';
-import { forgetNames, passEvents, renameUncertain } from './kin.ts';
-import { raiseLevel } from './migration.ts';
-import type { Writable } from './mutate.ts';
-import { addAbsent } from './rivals.ts';
-import { isRunFinal, type CellState, type RunRecord } from './state.ts';
+import { leapFences } from './merge/fences.ts';
+import { forgetNames, passEvents, renameUncertain } from './state/lineage.ts';
+import { raiseLevel } from './rules/migration.ts';
+import type { Writable } from './state/mutate.ts';
+import { addAbsent } from './merge/diverged-cells.ts';
+import { isRunFinal, type CellState, type RunRecord } from './state/state.ts';
 
 export interface Succession {
   readonly cellId: CellId;

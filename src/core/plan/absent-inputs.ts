@@ -1,10 +1,10 @@
 /** Inputs that nobody has who is there: whoever claimed the module would look for them in vain and hand it back. */
-import { specOf } from '../cell/accessors.ts';
-import { isNotMadeAgain, presentHolders } from '../cell/copies.ts';
-import { filesOf } from '../cell/files.ts';
-import { listedFile, producersOf } from '../cell/foreach.ts';
-import { readyAt } from '../cell/past.ts';
-import type { CellState, ModuleRecord } from '../cell/state.ts';
+import { specOf } from '../cell/state/accessors.ts';
+import { isNotMadeAgain, presentHolders } from '../cell/state/copies.ts';
+import { filesOf } from '../cell/spec/files.ts';
+import { listedFile, producersOf } from '../cell/rules/foreach.ts';
+import { readyAt } from '../cell/state/execution-history.ts';
+import type { CellState, ModuleRecord } from '../cell/state/state.ts';
 import { LOST_INPUTS_WAIT_MS } from './limits.ts';
 
 /**

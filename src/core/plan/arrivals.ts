@@ -2,7 +2,7 @@
  * Runs that came and are not planned yet: durations, paths, order, queues, in slices, so that a large graph does not hold up the
  * leader. Small runs go before large ones.
  */
-import { isRunFinal, type CellState, type RunRecord } from '../cell/state.ts';
+import { isRunFinal, type CellState, type RunRecord } from '../cell/state/state.ts';
 import type { RunNumber } from '../lib/ids.ts';
 import { Slice } from '../lib/slice.ts';
 import { expectedDurationsOf, remainingInSlices } from './durations.ts';

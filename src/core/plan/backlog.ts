@@ -1,5 +1,5 @@
 /** When a node that is full will have room: from what runs there, and from those that wait for it already. */
-import type { Requirement } from '../cell/matching.ts';
+import type { Requirement } from '../cell/spec/matching.ts';
 
 type Size = Pick<Requirement, 'milliCpu' | 'memory'>;
 

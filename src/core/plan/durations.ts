@@ -2,10 +2,10 @@
  * How long modules will take, as far as anybody knows, and how much work lies behind each. Written as generators: a
  * leader works on a large graph in slices and does other things between them; whoever has time drains them at once.
  */
-import { specOf } from '../cell/accessors.ts';
-import { learnedDurationMs } from '../cell/learned.ts';
-import type { CellState, ModuleRecord } from '../cell/state.ts';
-import type { ModuleSpec, RunSpec } from '../cell/types.ts';
+import { specOf } from '../cell/state/accessors.ts';
+import { learnedDurationMs } from '../cell/state/duration-history.ts';
+import type { CellState, ModuleRecord } from '../cell/state/state.ts';
+import type { ModuleSpec, RunSpec } from '../cell/spec/types.ts';
 import { drained, type Slice } from '../lib/slice.ts';
 
 /** For a run of which nothing is known. */

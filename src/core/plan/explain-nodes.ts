@@ -1,7 +1,7 @@
 /** What each node could do for a module now, and what all of them together mean for it. */
-import { lacking, MILLI, totalMilliCpu, type Requirement } from '../cell/matching.ts';
-import type { CellState, SessionRecord } from '../cell/state.ts';
-import type { RunningClaim } from '../cell/types.ts';
+import { lacking, MILLI, totalMilliCpu, type Requirement } from '../cell/spec/matching.ts';
+import type { CellState, SessionRecord } from '../cell/state/state.ts';
+import type { RunningClaim } from '../cell/spec/types.ts';
 import type { Fence, NodeId, SessionId } from '../lib/ids.ts';
 import { sizeText } from '../lib/size-text.ts';
 import type { Reason } from './explain.ts';

@@ -1,5 +1,5 @@
 /** Why a module goes where it goes, in words and figures. */
-import type { ModuleRecord } from '../cell/state.ts';
+import type { ModuleRecord } from '../cell/state/state.ts';
 import type { NodeId } from '../lib/ids.ts';
 import { secondsText } from '../lib/seconds-text.ts';
 import { sizeText } from '../lib/size-text.ts';

@@ -1,17 +1,22 @@
 /**
  * What keeps a module whatever the node: its needs, the barrier, a retry, pauses, the limits of its run and its own.
  */
-import { ABROAD_KEY, hasRivals, waitsWithGroup, yieldProblem } from '../cell/abroad.ts';
-import { liveClaims, moduleName, specOf } from '../cell/accessors.ts';
-import { conditionText, isMet } from '../cell/conditions.ts';
-import { isNotMadeAgain } from '../cell/copies.ts';
-import { isOwnKey, itemsText } from '../cell/foreach.ts';
-import { aheadOf } from '../cell/groups.ts';
-import { runPolicy } from '../cell/policy.ts';
-import { publicIdOf } from '../cell/kin.ts';
-import { parseRunId } from '../cell/run-id.ts';
-import { absentNodes } from '../cell/rivals.ts';
-import { holdersOf, limitsOf } from '../cell/seats.ts';
+import {
+  ABROAD_KEY,
+  hasRivals,
+  waitsWithGroup,
+  yieldProblem,
+} from '../cell/state/remote-executions.ts';
+import { liveClaims, moduleName, specOf } from '../cell/state/accessors.ts';
+import { conditionText, isMet } from '../cell/state/conditions.ts';
+import { isNotMadeAgain } from '../cell/state/copies.ts';
+import { isOwnKey, itemsText } from '../cell/rules/foreach.ts';
+import { aheadOf } from '../cell/rules/groups.ts';
+import { runPolicy } from '../cell/spec/policy.ts';
+import { publicIdOf } from '../cell/state/lineage.ts';
+import { parseRunId } from '../cell/spec/run-id.ts';
+import { absentNodes } from '../cell/merge/diverged-cells.ts';
+import { holdersOf, limitsOf } from '../cell/state/permits.ts';
 import {
   moduleAt,
   type CellState,
@@ -19,10 +24,10 @@ import {
   type Pause,
   type RunRecord,
   type Seat,
-} from '../cell/state.ts';
-import type { Limit } from '../cell/types.ts';
+} from '../cell/state/state.ts';
+import type { Limit } from '../cell/spec/types.ts';
 import { sizeText } from '../lib/size-text.ts';
-import { isAsked } from '../cell/waves.ts';
+import { isAsked } from '../cell/state/waves.ts';
 import { shellWord } from '../lib/shell-word.ts';
 import { absentSources } from './absent-inputs.ts';
 import type { Reason } from './explain.ts';

@@ -2,11 +2,11 @@
  * Why a module is not running, in words that name what would help: what keeps it whatever the node, and what each node
  * could do for it. Pure: whoever asks says what time it is and what is known of the sessions beyond the log.
  */
-import { moduleName, openNeeds, specOf } from '../cell/accessors.ts';
-import { isFault } from '../cell/conditions.ts';
-import { itemsText } from '../cell/foreach.ts';
-import { titlesField } from '../cell/item-names.ts';
-import { limitsOf } from '../cell/seats.ts';
+import { moduleName, openNeeds, specOf } from '../cell/state/accessors.ts';
+import { isFault } from '../cell/state/conditions.ts';
+import { itemsText } from '../cell/rules/foreach.ts';
+import { titlesField } from '../cell/spec/item-names.ts';
+import { limitsOf } from '../cell/state/permits.ts';
 import {
   countOf,
   isFinal,
@@ -15,8 +15,8 @@ import {
   type CellState,
   type ModuleRecord,
   type RunRecord,
-} from '../cell/state.ts';
-import type { ModuleSpec } from '../cell/types.ts';
+} from '../cell/state/state.ts';
+import type { ModuleSpec } from '../cell/spec/types.ts';
 import type { Fence, NodeId, RunNumber, SessionId } from '../lib/ids.ts';
 import { memoryText } from '../lib/memory-text.ts';
 import { sizeText } from '../lib/size-text.ts';

@@ -9,8 +9,8 @@
  *
  * The leader's memory, fed by what it applies; a new leader begins anew.
  */
-import type { CellState, ModuleRecord } from '../cell/state.ts';
-import type { CellEvent } from '../cell/types.ts';
+import type { CellState, ModuleRecord } from '../cell/state/state.ts';
+import type { CellEvent } from '../cell/spec/types.ts';
 import type { NodeId } from '../lib/ids.ts';
 import {
   AVOIDED_MS_MAX,

@@ -1,8 +1,8 @@
 /** Claims of runs whose Submit is on its way into the log: they hold room until they are applied, or never will be. */
-import { newRun } from '../cell/run-record.ts';
-import { specProblem } from '../cell/run-spec.ts';
-import type { CellState, RunRecord } from '../cell/state.ts';
-import type { ClaimItem, Command } from '../cell/types.ts';
+import { newRun } from '../cell/state/run-record.ts';
+import { specProblem } from '../cell/spec/run-spec.ts';
+import type { CellState, RunRecord } from '../cell/state/state.ts';
+import type { ClaimItem, Command } from '../cell/spec/types.ts';
 import { runOfEntry, type LogIndex, type RunNumber } from '../lib/ids.ts';
 import type { Holding, Unapplied } from './unapplied.ts';
 

@@ -4,9 +4,9 @@
  * two. Nothing is ever done because of this table: the reducer looks at each claim again once the results before it are
  * applied, and only a committed claim is assigned. A result that turns out not to count is simply forgotten here.
  */
-import { specOf } from '../cell/accessors.ts';
-import { followsSuccess } from '../cell/conditions.ts';
-import type { ModuleRecord } from '../cell/state.ts';
+import { specOf } from '../cell/state/accessors.ts';
+import { followsSuccess } from '../cell/state/conditions.ts';
+import type { ModuleRecord } from '../cell/state/state.ts';
 import type { Holding, Unapplied } from './unapplied.ts';
 
 /** What more modules wait for is planned on when it is applied: to look at them all would hold up the result. */

@@ -2,12 +2,17 @@
  * A run on so many equal lanes, each of which executes one module at a time. This is what the planner does with a run
  * that is alone and whose modules are all of one size, at a hundredth of the cost of a rehearsal.
  */
-import { specOf } from '../cell/accessors.ts';
-import { totalMilliCpu, type Requirement } from '../cell/matching.ts';
-import { sessionFits } from '../cell/node-room.ts';
-import { modulePolicy, runPolicy } from '../cell/policy.ts';
-import { limitsOf } from '../cell/seats.ts';
-import { isFinal, type CellState, type RunRecord, type SessionRecord } from '../cell/state.ts';
+import { specOf } from '../cell/state/accessors.ts';
+import { totalMilliCpu, type Requirement } from '../cell/spec/matching.ts';
+import { sessionFits } from '../cell/state/node-capacity.ts';
+import { modulePolicy, runPolicy } from '../cell/spec/policy.ts';
+import { limitsOf } from '../cell/state/permits.ts';
+import {
+  isFinal,
+  type CellState,
+  type RunRecord,
+  type SessionRecord,
+} from '../cell/state/state.ts';
 import { Heap } from '../lib/heap.ts';
 import type { Slice } from '../lib/slice.ts';
 import type { Graph } from './durations.ts';

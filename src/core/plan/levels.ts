@@ -1,5 +1,5 @@
 /** Priority with aging: strict as long as nobody waits too long, and nobody waits for ever. */
-import { PRIORITY_MAX } from '../cell/policy.ts';
+import { PRIORITY_MAX } from '../cell/spec/policy.ts';
 
 /** Work that is given nothing for so long rises by one. */
 export const AGING_STEP_MS = 30_000;

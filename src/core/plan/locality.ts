@@ -1,9 +1,9 @@
 /** How much of a module's inputs a node would have to fetch: the files that it needs and is not known to have. */
-import { specOf } from '../cell/accessors.ts';
-import { filesOf, filesOfParam } from '../cell/files.ts';
-import { listedFile, producersOf } from '../cell/foreach.ts';
-import type { ModuleRecord } from '../cell/state.ts';
-import type { FilesRef, ResultItem } from '../cell/types.ts';
+import { specOf } from '../cell/state/accessors.ts';
+import { filesOf, filesOfParam } from '../cell/spec/files.ts';
+import { listedFile, producersOf } from '../cell/rules/foreach.ts';
+import type { ModuleRecord } from '../cell/state/state.ts';
+import type { FilesRef, ResultItem } from '../cell/spec/types.ts';
 import type { Cid, NodeId } from '../lib/ids.ts';
 import { own } from '../lib/own.ts';
 import { FETCHED_BYTES_MIN, FETCHED_FILES_MAX, FETCHED_NODES_MAX } from './limits.ts';

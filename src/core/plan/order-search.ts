@@ -9,7 +9,7 @@
  *
  * Ranks are taken only if they are also no worse than the paths when modules take longer or less long than expected.
  */
-import type { CellState, RunRecord } from '../cell/state.ts';
+import type { CellState, RunRecord } from '../cell/state/state.ts';
 import type { Slice } from '../lib/slice.ts';
 import { remainingInSlices } from './durations.ts';
 import { lanesOf, play, stepsOfPlay, type Lanes } from './lanes.ts';

@@ -2,9 +2,9 @@
  * Which node gets a module: one that fits and has room, where it is done first, and among those the one that is
  * loaded least.
  */
-import { sessionFits } from '../cell/node-room.ts';
-import { MILLI, totalMilliCpu, type Requirement } from '../cell/matching.ts';
-import type { CellState, SessionRecord } from '../cell/state.ts';
+import { sessionFits } from '../cell/state/node-capacity.ts';
+import { MILLI, totalMilliCpu, type Requirement } from '../cell/spec/matching.ts';
+import type { CellState, SessionRecord } from '../cell/state/state.ts';
 import { Heap } from '../lib/heap.ts';
 import type { NodeId, SessionId } from '../lib/ids.ts';
 import { knownSpeed } from './estimates.ts';

@@ -4,9 +4,9 @@
  * room now, the module is left waiting for it while others get their turn: not for long (HOLDER_WAIT_MS_MAX), and nothing
  * that anybody else could use stands idle for it.
  */
-import { sessionFits } from '../cell/node-room.ts';
-import type { CellState, ModuleRecord } from '../cell/state.ts';
-import type { ResultItem } from '../cell/types.ts';
+import { sessionFits } from '../cell/state/node-capacity.ts';
+import type { CellState, ModuleRecord } from '../cell/state/state.ts';
+import type { ResultItem } from '../cell/spec/types.ts';
 import type { NodeId } from '../lib/ids.ts';
 import { mutant } from '../lib/mutants.ts';
 import { Backlog, remainingMs, type Release } from './backlog.ts';

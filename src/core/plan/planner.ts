@@ -2,10 +2,10 @@
  * Chooses the next claims on the leader: the ready module that is first in line, each time to the node that fits best. A hint machine: the reducer checks every claim again, so a planner that lags or forgets costs time, not truth.
  * Work per call is proportional to the claims made (plus the nodes, times the distinct requirements that wait).
  */
-import { queueIsPaused } from '../cell/admission.ts';
-import { limitIsFull } from '../cell/seats.ts';
-import { moduleAt, type CellState } from '../cell/state.ts';
-import type { CellEvent, ClaimItem, Command, ResultItem } from '../cell/types.ts';
+import { queueIsPaused } from '../cell/state/admission.ts';
+import { limitIsFull } from '../cell/state/permits.ts';
+import { moduleAt, type CellState } from '../cell/state/state.ts';
+import type { CellEvent, ClaimItem, Command, ResultItem } from '../cell/spec/types.ts';
 import { Heap } from '../lib/heap.ts';
 import type { LogIndex, NodeId } from '../lib/ids.ts';
 import { mutant } from '../lib/mutants.ts';

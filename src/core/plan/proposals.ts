@@ -1,6 +1,6 @@
 /** Claims between the planner and the log: planned, then proposed, then over. */
-import type { ModuleRecord } from '../cell/state.ts';
-import type { ClaimItem } from '../cell/types.ts';
+import type { ModuleRecord } from '../cell/state/state.ts';
+import type { ClaimItem } from '../cell/spec/types.ts';
 import type { SessionId } from '../lib/ids.ts';
 import type { Holding } from './unapplied.ts';
 

@@ -2,12 +2,12 @@
  * Ready modules in queues. A bucket for each combination of requirement and limits: what no node can take, and what
  * waits for a limit, does not stand in the way of others. In it a queue for each run and priority, best first.
  */
-import type { Requirement } from '../cell/matching.ts';
-import { specOf } from '../cell/accessors.ts';
-import { modulePolicy, runPolicy } from '../cell/policy.ts';
-import { limitsOf } from '../cell/seats.ts';
-import type { ModuleRecord, RunRecord } from '../cell/state.ts';
-import type { Limit } from '../cell/types.ts';
+import type { Requirement } from '../cell/spec/matching.ts';
+import { specOf } from '../cell/state/accessors.ts';
+import { modulePolicy, runPolicy } from '../cell/spec/policy.ts';
+import { limitsOf } from '../cell/state/permits.ts';
+import type { ModuleRecord, RunRecord } from '../cell/state/state.ts';
+import type { Limit } from '../cell/spec/types.ts';
 import { Heap } from '../lib/heap.ts';
 import { IndexedHeap, type Positioned } from '../lib/indexed-heap.ts';
 import { levelOf, OVERDUE } from './levels.ts';

@@ -2,8 +2,13 @@
  * The ready modules of the runs that are planned: each in one queue, waiting for its retry, or in a proposal. Runs that
  * may claim nothing now are parked; what freed them puts them back.
  */
-import { runProblem } from '../cell/admission.ts';
-import { isRunFinal, type CellState, type ModuleRecord, type RunRecord } from '../cell/state.ts';
+import { runProblem } from '../cell/state/admission.ts';
+import {
+  isRunFinal,
+  type CellState,
+  type ModuleRecord,
+  type RunRecord,
+} from '../cell/state/state.ts';
 import { assert } from '../lib/assert.ts';
 import { Heap } from '../lib/heap.ts';
 import type { RunNumber } from '../lib/ids.ts';

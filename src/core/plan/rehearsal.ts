@@ -3,15 +3,15 @@
  * that passes when nothing is left to do. So what is shown is what a leader would do, by the same code.
  */
 import { apply } from '../cell/cell.ts';
-import { ITEMS_PER_ENTRY_MAX, MEMORY_BYTES_MAX } from '../cell/limits.ts';
+import { ITEMS_PER_ENTRY_MAX, MEMORY_BYTES_MAX } from '../cell/spec/limits.ts';
 import {
   createCell,
   isFinal,
   withoutParts,
   type CellState,
   type RunRecord,
-} from '../cell/state.ts';
-import { ordinaryRun } from '../cell/policy.ts';
+} from '../cell/state/state.ts';
+import { ordinaryRun } from '../cell/spec/policy.ts';
 import type {
   Capabilities,
   Command,
@@ -20,7 +20,7 @@ import type {
   Reply,
   ResultItem,
   RunPolicy,
-} from '../cell/types.ts';
+} from '../cell/spec/types.ts';
 import { assert } from '../lib/assert.ts';
 import { Heap } from '../lib/heap.ts';
 import { cellId, nodeId, type Fence, type RunNumber, type SessionId } from '../lib/ids.ts';

@@ -1,5 +1,5 @@
 /** Cpu and memory per session that the state does not know of yet. */
-import type { Requirement } from '../cell/matching.ts';
+import type { Requirement } from '../cell/spec/matching.ts';
 import { assert } from '../lib/assert.ts';
 import type { SessionId } from '../lib/ids.ts';
 

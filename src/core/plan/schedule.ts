@@ -1,6 +1,6 @@
 /** A pipeline seen as a whole, before it runs: what `pipeline plan` shows. */
-import { childrenOf, topologicalOrder } from '../cell/needs.ts';
-import type { ModuleSpec } from '../cell/types.ts';
+import { childrenOf, topologicalOrder } from '../cell/spec/needs.ts';
+import type { ModuleSpec } from '../cell/spec/types.ts';
 import { expectedDurations, remainingPaths } from './durations.ts';
 import { lowerBoundMs, pathLengths, type Lengths } from './lower-bound.ts';
 import {

@@ -2,12 +2,12 @@
  * Stragglers are executions that take much longer than predicted, of modules that ask for a hedge then. Each claim has
  * one: if it comes to nothing, there is no other.
  */
-import { runProblem } from '../cell/admission.ts';
-import { hedgeProblem, isHedgeable } from '../cell/hedges.ts';
-import { specOf } from '../cell/accessors.ts';
-import { modulePolicy } from '../cell/policy.ts';
-import type { CellState, ModuleRecord } from '../cell/state.ts';
-import type { ClaimItem } from '../cell/types.ts';
+import { runProblem } from '../cell/state/admission.ts';
+import { hedgeProblem, isHedgeable } from '../cell/rules/hedges.ts';
+import { specOf } from '../cell/state/accessors.ts';
+import { modulePolicy } from '../cell/spec/policy.ts';
+import type { CellState, ModuleRecord } from '../cell/state/state.ts';
+import type { ClaimItem } from '../cell/spec/types.ts';
 import { Heap } from '../lib/heap.ts';
 import type { Fence, NodeId } from '../lib/ids.ts';
 import { knownDurationMs } from './durations.ts';

@@ -1,5 +1,5 @@
 /** Where a module has come to nothing: its next execution, and its hedge, go elsewhere if they can. */
-import type { ModuleRecord } from '../cell/state.ts';
+import type { ModuleRecord } from '../cell/state/state.ts';
 import type { NodeId } from '../lib/ids.ts';
 
 /** How many of its executions failed, or were lost, on each node. */

@@ -3,10 +3,10 @@
  * the seats of their limits and a part of their run's share; results in sight give the same back. Each is taken out again
  * when the state itself says how things are. Kept in holdings, since the specification of a run that ends is reduced.
  */
-import type { Requirement } from '../cell/matching.ts';
-import { limitsOf } from '../cell/seats.ts';
-import type { ModuleRecord } from '../cell/state.ts';
-import type { Limit } from '../cell/types.ts';
+import type { Requirement } from '../cell/spec/matching.ts';
+import { limitsOf } from '../cell/state/permits.ts';
+import type { ModuleRecord } from '../cell/state/state.ts';
+import type { Limit } from '../cell/spec/types.ts';
 import type { RunNumber, SessionId } from '../lib/ids.ts';
 import { Reservations } from './reservations.ts';
 

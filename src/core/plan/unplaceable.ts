@@ -1,7 +1,7 @@
 /** Modules that no node could take, told of a run that is not submitted yet. */
-import { requiresOf } from '../cell/foreach-spec.ts';
-import { lacking, requirementOf, type Requirement } from '../cell/matching.ts';
-import type { Capabilities, ModuleSpec } from '../cell/types.ts';
+import { requiresOf } from '../cell/spec/foreach-spec.ts';
+import { lacking, requirementOf, type Requirement } from '../cell/spec/matching.ts';
+import type { Capabilities, ModuleSpec } from '../cell/spec/types.ts';
 import type { NodeId } from '../lib/ids.ts';
 import { placementReason, type NodeStand } from './explain-nodes.ts';
 import { EXPLAIN_GROUPS_MAX } from './limits.ts';

@@ -1,6 +1,6 @@
 /** Blobs as programs, the API and the CLI use them: files in and out, fetched from other nodes when they are not here. */
-import { withoutLinked } from '../../core/cell/files.ts';
-import type { BlobFile, FileTree, TreeDetails } from '../../core/cell/types.ts';
+import { withoutLinked } from '../../core/cell/spec/files.ts';
+import type { BlobFile, FileTree, TreeDetails } from '../../core/cell/spec/types.ts';
 import { createReadStream } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -1,7 +1,7 @@
 /** Files that go to a node over its API, and those that are only looked at. */
 import { hash } from 'node:crypto';
 import { open, stat } from 'node:fs/promises';
-import type { BlobFile, FileTree, TreeDetails } from '../../core/cell/types.ts';
+import type { BlobFile, FileTree, TreeDetails } from '../../core/cell/spec/types.ts';
 import type { Cid } from '../../core/lib/ids.ts';
 import type { LocalFile } from '../../pipeline/find-source.ts';
 import type { BlobPlace, NamedBlob } from '../../pipeline/param-files.ts';

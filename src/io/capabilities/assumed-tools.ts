@@ -1,7 +1,7 @@
 /** Programs that no node has looked for yet: a node looks for most of them when a run requires them. */
-import { requiresOf } from '../../core/cell/foreach-spec.ts';
-import { ownTools } from '../../core/cell/own-tools.ts';
-import type { Capabilities, ModuleSpec, Requires } from '../../core/cell/types.ts';
+import { requiresOf } from '../../core/cell/spec/foreach-spec.ts';
+import { ownTools } from '../../core/cell/spec/builtin-tools.ts';
+import type { Capabilities, ModuleSpec, Requires } from '../../core/cell/spec/types.ts';
 import { standardTools } from './tools.ts';
 
 export function assumedTools(

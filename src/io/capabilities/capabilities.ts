@@ -1,7 +1,7 @@
 /** What this machine offers to modules, found out when the node starts. */
 import { availableParallelism, loadavg, totalmem } from 'node:os';
-import { ownTools } from '../../core/cell/own-tools.ts';
-import type { Capabilities } from '../../core/cell/types.ts';
+import { ownTools } from '../../core/cell/spec/builtin-tools.ts';
+import type { Capabilities } from '../../core/cell/spec/types.ts';
 import { probeGpus } from './gpus.ts';
 import { probeTools, standardTools } from './tools.ts';
 

@@ -1,5 +1,5 @@
 /** One execution, as the node's side of the executor knows it. */
-import type { FilesRef, Outcome } from '../../core/cell/types.ts';
+import type { FilesRef, Outcome } from '../../core/cell/spec/types.ts';
 import type { Execution, Progress } from '../../ports/executor.ts';
 import type { ErrorCode } from '../../errors.ts';
 import type { Clock } from '../../ports/clock.ts';

@@ -1,8 +1,8 @@
 /** The keys under which the caches of an execution are looked for and kept: their expressions, evaluated where it runs. */
 import { createHash } from 'node:crypto';
 import ignore from 'ignore';
-import { CACHE_KEY_LENGTH_MAX } from '../../core/cell/limits.ts';
-import { SOURCE_VARIABLE } from '../../core/cell/source.ts';
+import { CACHE_KEY_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
+import { SOURCE_VARIABLE } from '../../core/cell/spec/source.ts';
 import { SkeinError } from '../../errors.ts';
 import type { EvaluateCacheKeys } from '../../ports/cache-keys.ts';
 import type { Execution, ExecutionItem } from '../../ports/executor.ts';

@@ -6,8 +6,8 @@
 import type { BigIntStats } from 'node:fs';
 import { access, mkdir, readdir, realpath, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
-import { FILES_COUNT_MAX } from '../../core/cell/limits.ts';
-import type { FileMarks } from '../../core/cell/types.ts';
+import { FILES_COUNT_MAX } from '../../core/cell/spec/limits.ts';
+import type { FileMarks } from '../../core/cell/spec/types.ts';
 import { isWithin, linkTarget } from '../../pipeline/links.ts';
 import { isSafePath } from '../../protocol/tree-codec.ts';
 import { copyWithHoles } from '../disk/holes.ts';

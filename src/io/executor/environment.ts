@@ -1,5 +1,5 @@
 /** The environment variables of modules: the node's own without what is Skein's, then the pipeline's, then SKEIN_*. */
-import type { Json } from '../../core/cell/types.ts';
+import type { Json } from '../../core/cell/spec/types.ts';
 import type { Execution, ExecutionItem } from '../../ports/executor.ts';
 import { ITEM_PATH_VARIABLE, MARKER_VARIABLE } from './messages.ts';
 import { inputPath } from './work-folder.ts';

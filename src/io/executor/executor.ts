@@ -8,8 +8,8 @@
  * already.
  */
 import { isSkeinError, type ErrorCode } from '../../errors.ts';
-import { isExclusive } from '../../core/cell/policy.ts';
-import type { FilesRef, Outcome } from '../../core/cell/types.ts';
+import { isExclusive } from '../../core/cell/spec/policy.ts';
+import type { FilesRef, Outcome } from '../../core/cell/spec/types.ts';
 import type { Fence } from '../../core/lib/ids.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Execution, Executor, LogPiece, Progress } from '../../ports/executor.ts';

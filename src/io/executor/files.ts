@@ -9,7 +9,7 @@ import type {
   LogRef,
   Outcome,
   OutputSpec,
-} from '../../core/cell/types.ts';
+} from '../../core/cell/spec/types.ts';
 import type { Cid } from '../../core/lib/ids.ts';
 import { isSkeinError, type ErrorCode } from '../../errors.ts';
 import type { ExecutionInput, Execution } from '../../ports/executor.ts';

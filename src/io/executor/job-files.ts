@@ -1,7 +1,7 @@
 /** The private folder of one execution: inputs are put there before it begins, outputs are taken from it when it has ended. */
 import { join } from 'node:path';
 import { mkdir, rm } from 'node:fs/promises';
-import { SOURCE_VARIABLE } from '../../core/cell/source.ts';
+import { SOURCE_VARIABLE } from '../../core/cell/spec/source.ts';
 import { assert } from '../../core/lib/assert.ts';
 import { removeTree } from '../disk/remove-tree.ts';
 import type { JobTools } from './job.ts';

@@ -1,5 +1,5 @@
 /** A copy that the supervisor made of a checkpoint becomes blobs. */
-import type { FilesRef } from '../../core/cell/types.ts';
+import type { FilesRef } from '../../core/cell/spec/types.ts';
 import type { Execution } from '../../ports/executor.ts';
 import type { Note } from '../../ports/observer.ts';
 import { recordCheckpoint, type FileShelf } from './files.ts';

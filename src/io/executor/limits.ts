@@ -10,7 +10,7 @@ export {
   /** Error message kept with a result; here bytes of UTF-8. */
   ERROR_MESSAGE_LENGTH_MAX as ERROR_MESSAGE_BYTES_MAX,
   GRACE_MS,
-} from '../../core/cell/limits.ts';
+} from '../../core/cell/spec/limits.ts';
 /** Output values of one module. @limit results */
 export const VALUES_MAX = 256;
 /** Characters of the name of an output value. */

@@ -6,7 +6,7 @@
  *     supervisor → host   call, abort
  *     host → supervisor   end, fatal, output, progress
  */
-import type { FileMarks, OutputSpec } from '../../core/cell/types.ts';
+import type { FileMarks, OutputSpec } from '../../core/cell/spec/types.ts';
 import type { ErrorCode } from '../../errors.ts';
 import type { KeyedCache } from '../../records/module.ts';
 import type { Progress } from '../../ports/executor.ts';

@@ -1,6 +1,6 @@
 /** From the last message of an execution to what is recorded. The message may come from code that is not ours. */
 import { errorCodes } from '../../errors.ts';
-import type { Outcome } from '../../core/cell/types.ts';
+import type { Outcome } from '../../core/cell/spec/types.ts';
 import { ERROR_MESSAGE_BYTES_MAX, TAIL_BYTES_MAX } from './limits.ts';
 import type { Line } from './lines.ts';
 import type { EndHead } from './messages.ts';

@@ -1,6 +1,6 @@
 /** Puts input files where a command finds them: `in/<variable>/<path>`. */
 import path from 'node:path';
-import { SOURCE_VARIABLE } from '../../core/cell/source.ts';
+import { SOURCE_VARIABLE } from '../../core/cell/spec/source.ts';
 import { SkeinError } from '../../errors.ts';
 import { sameOnWindows, windowsProblem } from '../../protocol/tree-codec.ts';
 import type { PlacedInput } from './messages.ts';

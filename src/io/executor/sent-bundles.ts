@@ -1,5 +1,5 @@
 /** Which bundles the supervisor has: each is sent once, and those that no module asked for lately are dropped when there are too many. */
-import type { FilesRef } from '../../core/cell/types.ts';
+import type { FilesRef } from '../../core/cell/spec/types.ts';
 import type { FileShelf } from './files.ts';
 import { BUNDLES_BYTES_MAX, BUNDLES_MAX } from './limits.ts';
 import type { BundleHead } from './messages.ts';

@@ -4,9 +4,9 @@
  */
 import { rm } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { filesOf } from '../../core/cell/files.ts';
-import { isExclusive } from '../../core/cell/policy.ts';
-import type { Outcome } from '../../core/cell/types.ts';
+import { filesOf } from '../../core/cell/spec/files.ts';
+import { isExclusive } from '../../core/cell/spec/policy.ts';
+import type { Outcome } from '../../core/cell/spec/types.ts';
 import type { Fence } from '../../core/lib/ids.ts';
 import { SkeinError, type ErrorCode } from '../../errors.ts';
 import type { Execution } from '../../ports/executor.ts';

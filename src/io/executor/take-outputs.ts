@@ -1,7 +1,7 @@
 /** Takes what a command left to where neither it nor the next one can change it. */
 import { chmod, lstat, mkdir, realpath, rename, rm, rmdir } from 'node:fs/promises';
 import path from 'node:path';
-import type { FileMarks, OutputSpec } from '../../core/cell/types.ts';
+import type { FileMarks, OutputSpec } from '../../core/cell/spec/types.ts';
 import { copyWithHoles } from '../disk/holes.ts';
 import { readMarks } from '../file-marks.ts';
 import { inParallel } from '../in-parallel.ts';

@@ -1,7 +1,7 @@
 /** What the supervisor is told of an execution, besides its files. */
-import { filesOf } from '../../core/cell/files.ts';
-import { isExclusive } from '../../core/cell/policy.ts';
-import type { ModuleSpec } from '../../core/cell/types.ts';
+import { filesOf } from '../../core/cell/spec/files.ts';
+import { isExclusive } from '../../core/cell/spec/policy.ts';
+import type { ModuleSpec } from '../../core/cell/spec/types.ts';
 import type { Execution } from '../../ports/executor.ts';
 import { evaluatedItem, type EvaluateEnv } from './environment.ts';
 import type { RunHead } from './messages.ts';

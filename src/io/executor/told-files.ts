@@ -2,7 +2,7 @@
  * The input files of an execution on their way to the supervisor: in its message when they are few; else a part each turn
  * of the loop before it, since one message with 100,000 would hold the node up while it is made.
  */
-import type { BlobFile, BlobFolder } from '../../core/cell/types.ts';
+import type { BlobFile, BlobFolder } from '../../core/cell/spec/types.ts';
 import type { Execution } from '../../ports/executor.ts';
 import { inputsWithItem, placedFile, type FileShelf } from './files.ts';
 import { FILES_PER_LINE } from './limits.ts';

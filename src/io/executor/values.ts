@@ -1,5 +1,5 @@
 /** Output values of one execution: what may be kept with a result, and what a function's return value comes to. */
-import type { Json } from '../../core/cell/types.ts';
+import type { Json } from '../../core/cell/spec/types.ts';
 import {
   VALUE_BYTES_MAX,
   VALUE_DEPTH_MAX,

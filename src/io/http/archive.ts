@@ -1,7 +1,7 @@
 /** Files of a run as one: a zip archive that is made as it is read, so that it takes no room on this machine. */
 import { Readable } from 'node:stream';
 import type { FastifyReply } from 'fastify';
-import type { FilesRef, FileTree } from '../../core/cell/types.ts';
+import type { FilesRef, FileTree } from '../../core/cell/spec/types.ts';
 import type { NodeBlobs } from '../blobs/node-blobs.ts';
 import { safePath } from '../run-folders.ts';
 import { abortOf } from './abort-of.ts';

@@ -1,7 +1,7 @@
 /** Folders that runs keep for later ones, by key: those of all nodes that answer. */
 import type { FastifyInstance } from 'fastify';
 import * as z from 'zod';
-import { CACHE_KEY_LENGTH_MAX } from '../../core/cell/limits.ts';
+import { CACHE_KEY_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
 import { KEYS_ASKED_MAX } from '../../protocol/limits.ts';
 import type { CacheView, NodeApi } from '../../runtime/api.ts';
 import { route, verbs } from './route.ts';

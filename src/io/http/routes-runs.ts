@@ -2,7 +2,7 @@
 import type { FastifyInstance, FastifyReply } from 'fastify';
 import * as z from 'zod';
 import type { RunId } from '../../core/lib/ids.ts';
-import type { Json, RunSpec } from '../../core/cell/types.ts';
+import type { Json, RunSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
 import type { EncodedSpec } from '../../protocol/spec-codec.ts';
 import type { NodeApi, SubmitAnswer } from '../../runtime/api.ts';

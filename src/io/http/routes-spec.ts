@@ -1,7 +1,7 @@
 /** What runs were made of, and what their modules were told. */
 import type { FastifyInstance } from 'fastify';
-import { SOURCE_VARIABLE } from '../../core/cell/source.ts';
-import type { Json, RunSpec } from '../../core/cell/types.ts';
+import { SOURCE_VARIABLE } from '../../core/cell/spec/source.ts';
+import type { Json, RunSpec } from '../../core/cell/spec/types.ts';
 import { evaluateEnv } from '../../pipeline/expressions.ts';
 import { paramsAgain } from '../../pipeline/origin.ts';
 import type { ModuleView, NodeApi } from '../../runtime/api.ts';

@@ -1,6 +1,6 @@
 /** What a run was made of: the text of its pipeline, if that is kept, and the same run with other parameters. */
-import { runPolicy } from '../../core/cell/policy.ts';
-import type { Json, RunSpec } from '../../core/cell/types.ts';
+import { runPolicy } from '../../core/cell/spec/policy.ts';
+import type { Json, RunSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
 import { paramsAgain, textOf } from '../../pipeline/origin.ts';
 import { isFinalPhase } from '../../runtime/node-api.ts';

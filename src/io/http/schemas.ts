@@ -12,11 +12,11 @@ import {
   PARALLEL_MAX,
   PATTERN_LENGTH_MAX,
   RETRY_ATTEMPTS_MAX,
-} from '../../core/cell/limits.ts';
-import { PRIORITY_MAX, PRIORITY_MIN } from '../../core/cell/policy.ts';
-import { bundleBlobs, filesOfParam } from '../../core/cell/files.ts';
-import { topologicalOrder } from '../../core/cell/needs.ts';
-import type { Json, ModuleSpec, RunSpec } from '../../core/cell/types.ts';
+} from '../../core/cell/spec/limits.ts';
+import { PRIORITY_MAX, PRIORITY_MIN } from '../../core/cell/spec/policy.ts';
+import { bundleBlobs, filesOfParam } from '../../core/cell/spec/files.ts';
+import { topologicalOrder } from '../../core/cell/spec/needs.ts';
+import type { Json, ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
 import type { Cid } from '../../core/lib/ids.ts';
 import { folderFault } from '../../pipeline/check-checkpoint.ts';
 import { outputPattern, variablePattern } from '../../pipeline/check-files.ts';

@@ -1,7 +1,7 @@
 /** What a run and its modules were told to do. */
 import * as z from 'zod';
-import { graceMsOf } from '../../core/cell/policy.ts';
-import type { ModuleSpec, RunSpec } from '../../core/cell/types.ts';
+import { graceMsOf } from '../../core/cell/spec/policy.ts';
+import type { ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
 import { values } from './view-parts.ts';
 
 export const runPipelineSchema = z

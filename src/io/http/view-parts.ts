@@ -4,7 +4,7 @@
  */
 import * as z from 'zod';
 import type { Json } from '../../records/json.ts';
-import type { Pause } from '../../core/cell/state.ts';
+import type { Pause } from '../../core/cell/state/state.ts';
 
 export const time = z.iso.datetime().nullable();
 export const count = z.int().min(0);

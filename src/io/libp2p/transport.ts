@@ -4,7 +4,7 @@
  */
 import type { Connection, IdentifyResult, PrivateKey } from '@libp2p/interface';
 import { peerIdFromString } from '@libp2p/peer-id';
-import { LEVEL } from '../../core/cell/level.ts';
+import { LEVEL } from '../../core/cell/spec/level.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import { nodeId } from '../../core/lib/ids.ts';
 import { parseAddress } from '../../options/values.ts';

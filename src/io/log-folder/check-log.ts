@@ -1,5 +1,5 @@
 /** What a log holds, whole or damaged, without its node. Changes nothing. */
-import type { CellState } from '../../core/cell/state.ts';
+import type { CellState } from '../../core/cell/state/state.ts';
 import type { CellId, MemberId, NodeId } from '../../core/lib/ids.ts';
 import { nodeOfMember } from '../../core/lib/ids.ts';
 import { membersOf } from '../../core/raft/config.ts';

@@ -8,10 +8,10 @@
 import { randomBytes } from 'node:crypto';
 import { chownSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { specOf } from '../../core/cell/accessors.ts';
+import { specOf } from '../../core/cell/state/accessors.ts';
 import { apply, skip } from '../../core/cell/cell.ts';
-import { toSections } from '../../core/cell/snapshot.ts';
-import { isRunFinal, type CellState, type RunRecord } from '../../core/cell/state.ts';
+import { toSections } from '../../core/cell/snapshot/snapshot.ts';
+import { isRunFinal, type CellState, type RunRecord } from '../../core/cell/state/state.ts';
 import { isMemberOf, memberId, type CellId, type NodeId } from '../../core/lib/ids.ts';
 import { membersOf } from '../../core/raft/config.ts';
 import type { SnapshotMeta } from '../../core/raft/types.ts';

@@ -1,5 +1,5 @@
 /** Whether a run is small enough to be submitted, counted before it is sent. */
-import type { RunSpec } from '../../core/cell/types.ts';
+import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { sizeText } from '../../core/lib/size-text.ts';
 import { SkeinError } from '../../errors.ts';
 import { RUN_BYTES_MAX } from '../../protocol/limits.ts';

@@ -1,6 +1,6 @@
 /** A pipeline that came as text, looked at and not submitted: what is wrong, what it asks for, who could take it. */
-import { termsOf } from '../../core/cell/conditions.ts';
-import type { RunSpec } from '../../core/cell/types.ts';
+import { termsOf } from '../../core/cell/state/conditions.ts';
+import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { skippedAhead } from '../../core/plan/skipped-ahead.ts';
 import { unplaceable, type OfferedNode } from '../../core/plan/unplaceable.ts';
 import { planWaves } from '../../core/plan/waves.ts';

@@ -1,5 +1,5 @@
 /** A pipeline that came as text over HTTP. It has no folder: files next to it are on the sender's machine, or came with an earlier run. */
-import type { Json, RunSpec } from '../../core/cell/types.ts';
+import type { Json, RunSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
 import { compileRun, type CompileOptions } from '../../pipeline/compile.ts';
 import { loadPipeline } from '../../pipeline/load.ts';

@@ -1,9 +1,9 @@
 /** A run played through, before it runs, on the nodes that a cluster has now, as if nothing else ran there. */
-import { takenFiles } from '../../core/cell/copies.ts';
-import { filesOf, filesOfParam } from '../../core/cell/files.ts';
-import { requiresOf } from '../../core/cell/foreach-spec.ts';
-import { anyRequires, lacking, requirementOf } from '../../core/cell/matching.ts';
-import type { Capabilities, ModuleSpec, RunSpec } from '../../core/cell/types.ts';
+import { takenFiles } from '../../core/cell/state/copies.ts';
+import { filesOf, filesOfParam } from '../../core/cell/spec/files.ts';
+import { requiresOf } from '../../core/cell/spec/foreach-spec.ts';
+import { anyRequires, lacking, requirementOf } from '../../core/cell/spec/matching.ts';
+import type { Capabilities, ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
 import type { Carried } from '../../core/plan/carried-files.ts';
 import { expectedDurations } from '../../core/plan/durations.ts';
 import { knownSpeed } from '../../core/plan/estimates.ts';

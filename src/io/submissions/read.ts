@@ -1,6 +1,6 @@
 /** What a submission says: JSON text to a specification that was checked. The same in any thread. */
 import { parse } from 'secure-json-parse';
-import type { Json, RunSpec } from '../../core/cell/types.ts';
+import type { Json, RunSpec } from '../../core/cell/spec/types.ts';
 import { parseAsWritten } from '../../core/lib/written.ts';
 import { SkeinError } from '../../errors.ts';
 import { decodeText } from '../../pipeline/decode-text.ts';

@@ -4,7 +4,7 @@
  * `execution`, joined by id. Recordings are untidy, so only what the import needs is looked at, and only what would make
  * the graph or a duration wrong is refused.
  */
-import { DURATION_MS_MAX } from '../../core/cell/limits.ts';
+import { DURATION_MS_MAX } from '../../core/cell/spec/limits.ts';
 import { didYouMean, quote } from '../problems.ts';
 import { suggest } from '../suggest.ts';
 import type { JsonFields, JsonMap } from './json-fields.ts';

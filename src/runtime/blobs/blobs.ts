@@ -1,5 +1,5 @@
 /** The blobs of one node: which are here, which are being fetched, and the messages about both. */
-import type { BlobRef } from '../../core/cell/files.ts';
+import type { BlobRef } from '../../core/cell/spec/files.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import { SkeinError } from '../../errors.ts';
 import type { BlobStore, StoredBlob } from '../../ports/blobs.ts';

@@ -2,7 +2,7 @@
  * Asks other nodes to keep copies, and reports whether they did. A request is repeated until it is
  * answered. It is given up when its node is not connected or makes no progress.
  */
-import type { BlobRef } from '../../core/cell/files.ts';
+import type { BlobRef } from '../../core/cell/spec/files.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import type { BlobMessage } from '../../protocol/blob-codec.ts';
 import type { NodeContext } from '../context.ts';

@@ -2,7 +2,7 @@
  * Asks other nodes which blobs they have, or to fetch those that they lack. A request is repeated
  * until its final answer arrives, and fails when the node is silent or makes no progress.
  */
-import type { BlobRef } from '../../core/cell/files.ts';
+import type { BlobRef } from '../../core/cell/spec/files.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import { INVENTORY_LEVEL, type BlobMessage } from '../../protocol/blob-codec.ts';
 import { INVENTORY_BLOBS_MAX } from '../../protocol/limits.ts';

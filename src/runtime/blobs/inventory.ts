@@ -2,7 +2,7 @@
  * Answers which blobs are complete and durable on this node. When the request names a source, the
  * missing ones are fetched first: at a limited rate, and only into space that is free.
  */
-import type { BlobFile } from '../../core/cell/types.ts';
+import type { BlobFile } from '../../core/cell/spec/types.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import { BLOB_CHUNK_BYTES, INVENTORY_BLOBS_MAX } from '../../protocol/limits.ts';
 import type { NodeContext } from '../context.ts';

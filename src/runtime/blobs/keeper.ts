@@ -3,7 +3,7 @@
  * how far it has come, or why it cannot be had. Nothing is remembered afterwards: whoever is in
  * doubt asks again.
  */
-import type { BlobRef } from '../../core/cell/files.ts';
+import type { BlobRef } from '../../core/cell/spec/files.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import { isSkeinError } from '../../errors.ts';
 import type { BlobMessage, KeptState } from '../../protocol/blob-codec.ts';

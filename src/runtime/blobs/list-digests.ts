@@ -2,9 +2,9 @@
  * Adds digests and names of files to the results of modules whose outputs a `foreach` goes over. The log
  * needs the number of files, a digest of each, and what people call it.
  */
-import { fileNames } from '../../core/cell/file-names.ts';
-import { digestedOutputs, digestsOfFiles } from '../../core/cell/files.ts';
-import type { Outcome } from '../../core/cell/types.ts';
+import { fileNames } from '../../core/cell/spec/file-names.ts';
+import { digestedOutputs, digestsOfFiles } from '../../core/cell/spec/files.ts';
+import type { Outcome } from '../../core/cell/spec/types.ts';
 import type { NodeContext } from '../context.ts';
 import type { Blobs } from './blobs.ts';
 import { readFiles } from './read-tree.ts';

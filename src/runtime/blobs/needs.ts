@@ -1,7 +1,7 @@
 /** Answers which blobs the runs of a cell refer to. Nodes without a log have to ask for that. */
-import { blobRefs, type BlobRef } from '../../core/cell/files.ts';
-import type { CellState, RunRecord } from '../../core/cell/state.ts';
-import type { Json } from '../../core/cell/types.ts';
+import { blobRefs, type BlobRef } from '../../core/cell/spec/files.ts';
+import type { CellState, RunRecord } from '../../core/cell/state/state.ts';
+import type { Json } from '../../core/cell/spec/types.ts';
 import type { Cid, LogIndex, RunNumber } from '../../core/lib/ids.ts';
 import { SkeinError } from '../../errors.ts';
 import { NEEDS_ASKED_MAX } from './limits.ts';

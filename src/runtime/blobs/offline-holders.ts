@@ -1,6 +1,6 @@
 /** Explains a failed download by naming the offline nodes that hold the file, or may hold it. */
-import type { CellState } from '../../core/cell/state.ts';
-import type { Json } from '../../core/cell/types.ts';
+import type { CellState } from '../../core/cell/state/state.ts';
+import type { Json } from '../../core/cell/spec/types.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import type { Slice } from '../../core/lib/slice.ts';
 import { listed, nodeName } from '../../core/plan/explain-words.ts';

@@ -2,8 +2,8 @@
  * Reads lists of files that are on this node, a part each turn: a list of 100,000 files at once
  * would hold up heartbeats for too long.
  */
-import { fileOf } from '../../core/cell/files.ts';
-import type { BlobFile, FilesRef, FileTree } from '../../core/cell/types.ts';
+import { fileOf } from '../../core/cell/spec/files.ts';
+import type { BlobFile, FilesRef, FileTree } from '../../core/cell/spec/types.ts';
 import type { Cid } from '../../core/lib/ids.ts';
 import type { Slice } from '../../core/lib/slice.ts';
 import { decodeDetailsInSlices } from '../../protocol/details-codec.ts';

@@ -1,7 +1,7 @@
 /** Lists the blobs that a run needs for as long as it is kept: to download its results, and to rerun it. */
-import { blobsOf, broughtFiles, type BlobRef } from '../../core/cell/files.ts';
-import { isFinal, type RunRecord } from '../../core/cell/state.ts';
-import type { FilesRef, LogRef } from '../../core/cell/types.ts';
+import { blobsOf, broughtFiles, type BlobRef } from '../../core/cell/spec/files.ts';
+import { isFinal, type RunRecord } from '../../core/cell/state/state.ts';
+import type { FilesRef, LogRef } from '../../core/cell/spec/types.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 
 /** Stands in the place of a module for the files that were submitted with a run. */

@@ -3,8 +3,8 @@
  * blobs its runs refer to, and only a list that can be read tells which files belong to it. If
  * either is missing, nothing is known of any blob.
  */
-import type { BlobRef } from '../../core/cell/files.ts';
-import type { BlobFile, Json } from '../../core/cell/types.ts';
+import type { BlobRef } from '../../core/cell/spec/files.ts';
+import type { BlobFile, Json } from '../../core/cell/spec/types.ts';
 import type { Cid } from '../../core/lib/ids.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { StoredBlob } from '../../ports/blobs.ts';

@@ -3,8 +3,8 @@
  * before it answers, so there is at least one holder when the first module starts, whatever becomes
  * of the node that had them first.
  */
-import { bundleBlobs, submittedFiles } from '../../core/cell/files.ts';
-import type { FilesRef, RunSpec } from '../../core/cell/types.ts';
+import { bundleBlobs, submittedFiles } from '../../core/cell/spec/files.ts';
+import type { FilesRef, RunSpec } from '../../core/cell/spec/types.ts';
 import { isSkeinError, SkeinError, type ErrorCode } from '../../errors.ts';
 import { checkedCid } from '../../protocol/cid.ts';
 import type { NodeContext } from '../context.ts';

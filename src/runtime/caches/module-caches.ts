@@ -1,6 +1,6 @@
 /** The caches of one execution: looked for before it begins, kept when it has ended, and told with its outcome. */
-import { isOwnTool } from '../../core/cell/own-tools.ts';
-import type { Capabilities, ModuleSpec } from '../../core/cell/types.ts';
+import { isOwnTool } from '../../core/cell/spec/builtin-tools.ts';
+import type { Capabilities, ModuleSpec } from '../../core/cell/spec/types.ts';
 import { sizeText } from '../../core/lib/size-text.ts';
 import { Hasher } from '../../core/lib/hash.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';

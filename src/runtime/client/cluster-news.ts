@@ -1,6 +1,6 @@
 /** What happens to the cluster and not to a run, as those who follow it are told. */
-import type { CellState } from '../../core/cell/state.ts';
-import type { CellEvent } from '../../core/cell/types.ts';
+import type { CellState } from '../../core/cell/state/state.ts';
+import type { CellEvent } from '../../core/cell/spec/types.ts';
 import { nodeOfMember, type LogIndex, type NodeId } from '../../core/lib/ids.ts';
 import type { ClusterEvent } from '../api.ts';
 import type { Replica } from '../member/replica.ts';

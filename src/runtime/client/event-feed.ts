@@ -4,9 +4,9 @@
  */
 import type { LogIndex, RunNumber } from '../../core/lib/ids.ts';
 import { Slice } from '../../core/lib/slice.ts';
-import { eventPosition } from '../../core/cell/kin.ts';
-import type { CellState, RunRecord } from '../../core/cell/state.ts';
-import type { CellEvent } from '../../core/cell/types.ts';
+import { eventPosition } from '../../core/cell/state/lineage.ts';
+import type { CellState, RunRecord } from '../../core/cell/state/state.ts';
+import type { CellEvent } from '../../core/cell/spec/types.ts';
 import type { ClusterEvent, RunEvent } from '../api.ts';
 import { clusterEvent, isClusterNews, presentNews, type MemberEvent } from './cluster-news.ts';
 import { eventsOf, isTold, runEvent, type ToldEvent } from './run-event.ts';

@@ -1,7 +1,11 @@
 /** When each execution of a module was under way. */
-import { moduleName } from '../../core/cell/accessors.ts';
-import { executionsOf, memoryTaken, type ExecutionTimes } from '../../core/cell/past.ts';
-import type { CellState, ModuleRecord } from '../../core/cell/state.ts';
+import { moduleName } from '../../core/cell/state/accessors.ts';
+import {
+  executionsOf,
+  memoryTaken,
+  type ExecutionTimes,
+} from '../../core/cell/state/execution-history.ts';
+import type { CellState, ModuleRecord } from '../../core/cell/state/state.ts';
 import type { Fence } from '../../core/lib/ids.ts';
 import type { NodeOutlook } from '../../core/plan/explain-nodes.ts';
 import type { ExecutionView, ModuleExecutions } from '../api.ts';

@@ -1,13 +1,13 @@
 /** Explanations as people and programs see them: with the run, with nodes that the leader does not know, without a leader. */
-import { moduleName } from '../../core/cell/accessors.ts';
-import { titleField } from '../../core/cell/item-names.ts';
+import { moduleName } from '../../core/cell/state/accessors.ts';
+import { titleField } from '../../core/cell/spec/item-names.ts';
 import {
   countOf,
   isRunFinal,
   type CellState,
   type ModuleRecord,
   type RunRecord,
-} from '../../core/cell/state.ts';
+} from '../../core/cell/state/state.ts';
 import type { Slice } from '../../core/lib/slice.ts';
 import type { Explainer, Reason } from '../../core/plan/explain.ts';
 import type { NodeAnswer } from '../../core/plan/explain-nodes.ts';

@@ -2,9 +2,9 @@
  * Clients' requests from any node to whoever leads. A write is retried with the same request key or write id until it is answered or
  * its time is up; then its outcome is unknown and the error says so.
  */
-import { LEVEL } from '../../core/cell/level.ts';
+import { LEVEL } from '../../core/cell/spec/level.ts';
 import type { CellId, NodeId } from '../../core/lib/ids.ts';
-import type { Json, Reply, RunSpec } from '../../core/cell/types.ts';
+import type { Json, Reply, RunSpec } from '../../core/cell/spec/types.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import { SkeinError, type ErrorCode } from '../../errors.ts';
 import { RUN_BYTES_MAX } from '../../protocol/limits.ts';

@@ -1,6 +1,6 @@
 /** A request key that is used for something else by mistake: whoever did so would take the run of the first request for its own. */
-import type { RunRecord } from '../../core/cell/state.ts';
-import type { Reply } from '../../core/cell/types.ts';
+import type { RunRecord } from '../../core/cell/state/state.ts';
+import type { Reply } from '../../core/cell/spec/types.ts';
 import type { Slice } from '../../core/lib/slice.ts';
 import type { ClientRequest } from '../../protocol/messages.ts';
 import { encodeSpecInSlices } from '../../protocol/spec-codec.ts';

@@ -2,7 +2,7 @@
  * Keeps a large forwarded request from crossing the network twice. Handling one can block the leader for long enough to cost
  * it its leadership or its connection, and a second transfer would do the same again.
  */
-import type { Reply } from '../../core/cell/types.ts';
+import type { Reply } from '../../core/cell/spec/types.ts';
 import type { LeaderHint, WorkMessage } from '../../protocol/messages.ts';
 import type { NodeContext } from '../context.ts';
 

@@ -3,7 +3,7 @@
  * a time, so results and claims get into the log between them. Payloads go one after the other, because the reducer holds
  * the parts of every incomplete payload in memory, and would mix those of two payloads with the same key.
  */
-import type { Command, Reply } from '../../core/cell/types.ts';
+import type { Command, Reply } from '../../core/cell/spec/types.ts';
 import type { Leader } from '../leader/leader.ts';
 
 /** Parts that are appended and not yet applied. A payload of at most this many parts is appended in one piece. */

@@ -4,13 +4,13 @@ import {
   type CellState,
   type ModuleRecord,
   type RunRecord,
-} from '../../core/cell/state.ts';
-import { moduleTitle } from '../../core/cell/item-names.ts';
-import { findRun, isLatest, moduleName, runsNewestFirst } from '../../core/cell/accessors.ts';
+} from '../../core/cell/state/state.ts';
+import { moduleTitle } from '../../core/cell/spec/item-names.ts';
+import { findRun, isLatest, moduleName, runsNewestFirst } from '../../core/cell/state/accessors.ts';
 import { Explainer, type ExplainInit } from '../../core/plan/explain.ts';
 import { workLoss } from '../../core/plan/loss.ts';
 import { drained, type Slice } from '../../core/lib/slice.ts';
-import type { Json, RunPhase, RunSpec } from '../../core/cell/types.ts';
+import type { Json, RunPhase, RunSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
 import { answerNeeds } from '../blobs/needs.ts';
 import { blobHolders } from '../blobs/offline-holders.ts';
@@ -19,7 +19,7 @@ import { queueView } from './queue-view.ts';
 import { activity, type Leaders } from './activity.ts';
 import { begunOf, moduleExecutions } from './executions.ts';
 import { moduleExplanation, runExplanation } from './explanations.ts';
-import { placeClaims, type CarriedClaim } from '../../core/cell/carried-claims.ts';
+import { placeClaims, type CarriedClaim } from '../../core/cell/rules/carried-claims.ts';
 import { NAMES_LISTED_MAX } from '../limits.ts';
 import type { Cid, Fence, NodeId } from '../../core/lib/ids.ts';
 import type { Progress } from '../../ports/executor.ts';

@@ -1,5 +1,5 @@
 /** Who waits for what in the whole cluster: ready modules of all runs, together where the same keeps them. */
-import { countOf, isRunFinal, type CellState } from '../../core/cell/state.ts';
+import { countOf, isRunFinal, type CellState } from '../../core/cell/state/state.ts';
 import type { Slice } from '../../core/lib/slice.ts';
 import type { Explainer, Reason } from '../../core/plan/explain.ts';
 import type { QueueExplanation, QueueGroup } from '../api.ts';

@@ -3,7 +3,7 @@
  * Never from a state before one that this node has shown already, nor, if somebody leads, from one that a restart has not
  * caught up with yet.
  */
-import type { Json } from '../../core/cell/types.ts';
+import type { Json } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
 import type { NodeContext } from '../context.ts';
 import type { Replica } from '../member/replica.ts';

@@ -1,6 +1,6 @@
 /** Turns a client's request into the log commands that record it. */
-import { TABLES_LEVEL } from '../../core/cell/level.ts';
-import type { Command } from '../../core/cell/types.ts';
+import { TABLES_LEVEL } from '../../core/cell/spec/level.ts';
+import type { Command } from '../../core/cell/spec/types.ts';
 import { SUBMIT_PART_BYTES, SUBMIT_WHOLE_BYTES_MAX } from '../../protocol/limits.ts';
 import type { ClientRequest } from '../../protocol/messages.ts';
 import { decodeSpec } from '../../protocol/spec-codec.ts';

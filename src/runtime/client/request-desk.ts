@@ -1,8 +1,8 @@
 /** Takes the requests of clients that other nodes send to this one: the leader records writes, every member answers reads. */
 import type { LogIndex, NodeId } from '../../core/lib/ids.ts';
-import { TABLES_LEVEL } from '../../core/cell/level.ts';
-import { ok } from '../../core/cell/reply.ts';
-import type { Command, Json, Reply } from '../../core/cell/types.ts';
+import { TABLES_LEVEL } from '../../core/cell/spec/level.ts';
+import { ok } from '../../core/cell/spec/reply.ts';
+import type { Command, Json, Reply } from '../../core/cell/spec/types.ts';
 import { jsonPieces } from '../../core/lib/json-pieces.ts';
 import type { Slice } from '../../core/lib/slice.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';

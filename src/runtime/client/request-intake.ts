@@ -2,8 +2,8 @@
  * Reassembles the requests that other nodes forward to this one. A large request that cannot succeed is refused at its first
  * slice, so that the sender does not transmit the rest in vain.
  */
-import { LARGE_MERGE_LEVEL, MERGE_CHUNK_BYTES_MAX } from '../../core/cell/limits.ts';
-import type { Reply } from '../../core/cell/types.ts';
+import { LARGE_MERGE_LEVEL, MERGE_CHUNK_BYTES_MAX } from '../../core/cell/spec/limits.ts';
+import type { Reply } from '../../core/cell/spec/types.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import { sizeText } from '../../core/lib/size-text.ts';
 import { RUN_BYTES_MAX, SPEC_BYTES_MAX } from '../../protocol/limits.ts';

@@ -1,8 +1,8 @@
 /** Which events of the cell those are told who follow runs, and what each of them says. */
-import { moduleName } from '../../core/cell/accessors.ts';
-import { titleField } from '../../core/cell/item-names.ts';
-import type { CellState, ModuleRecord, RunRecord } from '../../core/cell/state.ts';
-import type { CellEvent, RunPhase } from '../../core/cell/types.ts';
+import { moduleName } from '../../core/cell/state/accessors.ts';
+import { titleField } from '../../core/cell/spec/item-names.ts';
+import type { CellState, ModuleRecord, RunRecord } from '../../core/cell/state/state.ts';
+import type { CellEvent, RunPhase } from '../../core/cell/spec/types.ts';
 import type { RunEvent } from '../api.ts';
 import { nodeName, shownPhase } from './views.ts';
 

@@ -1,6 +1,11 @@
 /** Specifications on their way to nodes of other versions. */
-import { LEVEL } from '../../core/cell/level.ts';
-import { needsNewer, newerWords, reducedTo, unknownAt } from '../../core/cell/newer-words.ts';
+import { LEVEL } from '../../core/cell/spec/level.ts';
+import {
+  needsNewer,
+  newerWords,
+  reducedTo,
+  unknownAt,
+} from '../../core/cell/spec/versioned-fields.ts';
 import type { Slice } from '../../core/lib/slice.ts';
 import { isSkeinError, type SkeinError } from '../../errors.ts';
 import { decodeSpecInSlices, encodeSpecInSlices } from '../../protocol/spec-codec.ts';

@@ -1,6 +1,6 @@
 /** Checks what a client wants to read from or write to a replicated table, following `records/tables.ts`. */
 import * as z from 'zod';
-import { NAME_LENGTH_MAX, ROW_VALUE_LENGTH_MAX } from '../../core/cell/limits.ts';
+import { NAME_LENGTH_MAX, ROW_VALUE_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
 import { encodeValue } from '../../core/cell/tables/values.ts';
 import { SkeinError } from '../../errors.ts';
 import { schemaOf } from '../../records/json-schema.ts';

@@ -1,8 +1,8 @@
 /** Reads the replicated tables for clients. Writes are the requests `put` and `delete`. */
-import { TABLES_LEVEL } from '../../core/cell/level.ts';
-import type { CellState } from '../../core/cell/state.ts';
+import { TABLES_LEVEL } from '../../core/cell/spec/level.ts';
+import type { CellState } from '../../core/cell/state/state.ts';
 import { decodeValue } from '../../core/cell/tables/values.ts';
-import type { Json } from '../../core/cell/types.ts';
+import type { Json } from '../../core/cell/spec/types.ts';
 import { isTableName, tableNames, type TableName } from '../../records/tables.ts';
 import { SkeinError } from '../../errors.ts';
 import type { RowView } from '../api.ts';

@@ -1,7 +1,7 @@
 /** Following runs from any node: from its own feed when it holds the log, else from a node that does. */
 import type { CellId, NodeId, RunNumber } from '../../core/lib/ids.ts';
-import type { CellState } from '../../core/cell/state.ts';
-import type { Json } from '../../core/cell/types.ts';
+import type { CellState } from '../../core/cell/state/state.ts';
+import type { Json } from '../../core/cell/spec/types.ts';
 import type { WorkMessage } from '../../protocol/messages.ts';
 import type { ClusterEvent, RunEvent } from '../api.ts';
 import type { NodeContext } from '../context.ts';

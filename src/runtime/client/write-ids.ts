@@ -1,11 +1,11 @@
 /**
- * Derives write ids (`core/cell/writes.ts`) from the request keys of clients, and finds the writes
+ * Derives write ids (`core/cell/state/writes.ts`) from the request keys of clients, and finds the writes
  * that a key has already made. An id is a hash of the key and the operation, followed by the run
  * id if the target is a run. The run id stays readable because a repeated request may no longer
  * lead to it: the run may have been removed, or `latest` may name a newer one.
  */
-import { TABLES_LEVEL } from '../../core/cell/level.ts';
-import type { CellState } from '../../core/cell/state.ts';
+import { TABLES_LEVEL } from '../../core/cell/spec/level.ts';
+import type { CellState } from '../../core/cell/state/state.ts';
 import { Hasher } from '../../core/lib/hash.ts';
 
 /** @param operation its name, followed by whatever identifies a target that is not a run. */

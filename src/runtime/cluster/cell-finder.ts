@@ -4,8 +4,8 @@
  */
 import type { CellId, NodeId } from '../../core/lib/ids.ts';
 import { nodeOfMember } from '../../core/lib/ids.ts';
-import { TABLES_LEVEL } from '../../core/cell/level.ts';
-import { isSenior } from '../../core/cells/rank.ts';
+import { TABLES_LEVEL } from '../../core/cell/spec/level.ts';
+import { isSenior } from '../../core/cell/merge/rank.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import { FORMER_TOLD_MAX } from '../../protocol/limits.ts';
 import type { Beacon, CellSighting, Contact, LeaderHint } from '../../protocol/messages.ts';

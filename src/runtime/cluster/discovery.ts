@@ -3,7 +3,7 @@
  * decisions that follow from it (found, join, close) are taken by the runtime with the rules of `cells`.
  */
 import type { CellId, NodeId } from '../../core/lib/ids.ts';
-import { isSenior } from '../../core/cells/rank.ts';
+import { isSenior } from '../../core/cell/merge/rank.ts';
 import { isSkeinError } from '../../errors.ts';
 import { decodeBeacon, encodeBeacon } from '../../protocol/bulk-codec.ts';
 import { TROUBLES_TOLD_MAX } from '../../protocol/limits.ts';

@@ -1,6 +1,6 @@
 /** Has something recorded in a cell that this node does not belong to. */
 import type { CellId, NodeId } from '../../core/lib/ids.ts';
-import type { Reply } from '../../core/cell/types.ts';
+import type { Reply } from '../../core/cell/spec/types.ts';
 import type { CellSighting, ClientRequest, WorkMessage } from '../../protocol/messages.ts';
 import { forward } from '../client/forward.ts';
 import { LARGE_REQUEST_BYTES } from '../client/large-requests.ts';

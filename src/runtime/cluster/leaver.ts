@@ -4,7 +4,7 @@
  */
 import type { CellId, NodeId, SessionId } from '../../core/lib/ids.ts';
 import type { WorkMessage } from '../../protocol/messages.ts';
-import { GRACE_MS } from '../../core/cell/limits.ts';
+import { GRACE_MS } from '../../core/cell/spec/limits.ts';
 import { HAND_OVER_MS, HAND_OVER_NOW_MS } from '../blobs/limits.ts';
 import type { CellHost } from '../cell-host.ts';
 import type { NodeContext } from '../context.ts';

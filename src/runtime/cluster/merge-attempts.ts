@@ -1,5 +1,5 @@
 /** Tracks the attempts of this node to merge its cell into another: how far they are, why they fail, and when the next is due. */
-import type { Reply } from '../../core/cell/types.ts';
+import type { Reply } from '../../core/cell/spec/types.ts';
 import type { CellId } from '../../core/lib/ids.ts';
 import type { CellSighting } from '../../protocol/messages.ts';
 import type { NodeContext } from '../context.ts';

@@ -3,20 +3,20 @@
  * rest goes on. Then nothing new is begun, all that has changed is sent again, and the cell closes as soon as the other one has
  * everything. When that one vanishes before, all goes on here as if nothing had been.
  */
-import { hasRivals } from '../../core/cell/abroad.ts';
-import { specOf } from '../../core/cell/accessors.ts';
+import { hasRivals } from '../../core/cell/state/remote-executions.ts';
+import { specOf } from '../../core/cell/state/accessors.ts';
 import {
   householdPlain,
   senderOf,
   tablesParcel,
   type Household,
   type Sender,
-} from '../../core/cell/adopt.ts';
-import { homeOf } from '../../core/cell/kin.ts';
-import { TABLES_LEVEL } from '../../core/cell/level.ts';
-import { isExclusive } from '../../core/cell/policy.ts';
-import { isRunFinal, type CellState, type RunRecord } from '../../core/cell/state.ts';
-import type { Command, Reply } from '../../core/cell/types.ts';
+} from '../../core/cell/merge/import.ts';
+import { homeOf } from '../../core/cell/state/lineage.ts';
+import { TABLES_LEVEL } from '../../core/cell/spec/level.ts';
+import { isExclusive } from '../../core/cell/spec/policy.ts';
+import { isRunFinal, type CellState, type RunRecord } from '../../core/cell/state/state.ts';
+import type { Command, Reply } from '../../core/cell/spec/types.ts';
 import type { CellId, LogIndex, NodeId, RunNumber } from '../../core/lib/ids.ts';
 import { nodeOfMember } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';

@@ -1,8 +1,8 @@
 /** Encodes a run as a merge chunk. A large run takes many turns, because one long turn would cost this node its leadership. */
-import { runParcel, senderOf } from '../../core/cell/adopt.ts';
-import { homesOf } from '../../core/cell/kin.ts';
-import { sectionOf } from '../../core/cell/snapshot.ts';
-import type { RunRecord } from '../../core/cell/state.ts';
+import { runParcel, senderOf } from '../../core/cell/merge/import.ts';
+import { homesOf } from '../../core/cell/state/lineage.ts';
+import { sectionOf } from '../../core/cell/snapshot/snapshot.ts';
+import type { RunRecord } from '../../core/cell/state/state.ts';
 import type { LogIndex } from '../../core/lib/ids.ts';
 import type { Plain } from '../../core/lib/plain.ts';
 import { encodePlainInSlices } from '../../protocol/plain-codec.ts';

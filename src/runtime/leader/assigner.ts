@@ -3,10 +3,10 @@
  * this turn in one message.
  */
 import type { CellId, Fence, NodeId, RunNumber } from '../../core/lib/ids.ts';
-import { checkpointFor } from '../../core/cell/checkpoints.ts';
-import { isNotMadeAgain, presentHolders } from '../../core/cell/copies.ts';
-import { specOf } from '../../core/cell/accessors.ts';
-import { filesOf, filesOfParam } from '../../core/cell/files.ts';
+import { checkpointFor } from '../../core/cell/rules/checkpoints.ts';
+import { isNotMadeAgain, presentHolders } from '../../core/cell/state/copies.ts';
+import { specOf } from '../../core/cell/state/accessors.ts';
+import { filesOf, filesOfParam } from '../../core/cell/spec/files.ts';
 import {
   filesOfNeed,
   itemSource,
@@ -14,14 +14,14 @@ import {
   producersOf,
   valuesForItem,
   valuesOfNeed,
-} from '../../core/cell/foreach.ts';
-import { moduleTitle } from '../../core/cell/item-names.ts';
-import { HOLDERS_MAX, NEED_FAILURES_MAX } from '../../core/cell/limits.ts';
-import { mayLackNeeds, needEnd, type NeedEnd } from '../../core/cell/need-ends.ts';
-import { idempotencyKeyOf } from '../../core/cell/idempotency.ts';
-import { inputsHashOf } from '../../core/cell/inputs.ts';
-import type { CellState, ModuleRecord, RunRecord } from '../../core/cell/state.ts';
-import type { FilesRef, Outcome, RunSpec } from '../../core/cell/types.ts';
+} from '../../core/cell/rules/foreach.ts';
+import { moduleTitle } from '../../core/cell/spec/item-names.ts';
+import { HOLDERS_MAX, NEED_FAILURES_MAX } from '../../core/cell/spec/limits.ts';
+import { mayLackNeeds, needEnd, type NeedEnd } from '../../core/cell/state/dependency-results.ts';
+import { idempotencyKeyOf } from '../../core/cell/state/idempotency.ts';
+import { inputsHashOf } from '../../core/cell/state/inputs.ts';
+import type { CellState, ModuleRecord, RunRecord } from '../../core/cell/state/state.ts';
+import type { FilesRef, Outcome, RunSpec } from '../../core/cell/spec/types.ts';
 import { jsonText, utf8Length } from '../../core/lib/json-text.ts';
 import { own } from '../../core/lib/own.ts';
 import { absentSources } from '../../core/plan/absent-inputs.ts';
@@ -29,7 +29,7 @@ import { specAtLevel } from '../../records/run.ts';
 import { encodeSpec } from '../../protocol/spec-codec.ts';
 import type { AssignItem } from '../../protocol/messages.ts';
 import { mutant } from '../../core/lib/mutants.ts';
-import { LEVEL } from '../../core/cell/level.ts';
+import { LEVEL } from '../../core/cell/spec/level.ts';
 import type { NodeContext } from '../context.ts';
 import { SLICE_BYTES, sliceCount, sliceOf, slowLinkMs } from '../paced-sender.ts';
 import type { SoftSession } from './leader-sessions.ts';

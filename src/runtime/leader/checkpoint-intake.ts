@@ -7,10 +7,10 @@
  * and the next attempt begins now. A node that is about to leave is the exception, since it may be
  * gone before a large checkpoint is copied.
  */
-import { liveFences } from '../../core/cell/accessors.ts';
-import { blobsOf } from '../../core/cell/files.ts';
-import { moduleAt, type Checkpoint } from '../../core/cell/state.ts';
-import type { RunningClaim } from '../../core/cell/types.ts';
+import { liveFences } from '../../core/cell/state/accessors.ts';
+import { blobsOf } from '../../core/cell/spec/files.ts';
+import { moduleAt, type Checkpoint } from '../../core/cell/state/state.ts';
+import type { RunningClaim } from '../../core/cell/spec/types.ts';
 import type { Fence, NodeId } from '../../core/lib/ids.ts';
 import type { WorkMessage } from '../../protocol/messages.ts';
 import type { CopiesInit } from './copies.ts';

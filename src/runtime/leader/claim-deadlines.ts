@@ -7,10 +7,10 @@
  */
 import { Heap } from '../../core/lib/heap.ts';
 import type { Fence, RunNumber } from '../../core/lib/ids.ts';
-import { liveFences, specOf } from '../../core/cell/accessors.ts';
-import { graceMsOf } from '../../core/cell/policy.ts';
-import { moduleAt, type CellState } from '../../core/cell/state.ts';
-import type { RunningClaim } from '../../core/cell/types.ts';
+import { liveFences, specOf } from '../../core/cell/state/accessors.ts';
+import { graceMsOf } from '../../core/cell/spec/policy.ts';
+import { moduleAt, type CellState } from '../../core/cell/state/state.ts';
+import type { RunningClaim } from '../../core/cell/spec/types.ts';
 
 /** Added to the module's own timeout and the grace after it: the way of the result. */
 const MARGIN_MS = 10_000;

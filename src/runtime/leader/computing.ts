@@ -4,8 +4,8 @@
  * As long as the process is there, such a node keeps its session and its modules, since others
  * would only compute the same once more.
  */
-import { specOf } from '../../core/cell/accessors.ts';
-import type { CellState } from '../../core/cell/state.ts';
+import { specOf } from '../../core/cell/state/accessors.ts';
+import type { CellState } from '../../core/cell/state/state.ts';
 import type { NodeId, SessionId } from '../../core/lib/ids.ts';
 import type { NodeContext } from '../context.ts';
 import type { SoftSession } from './leader-sessions.ts';

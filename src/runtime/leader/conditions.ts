@@ -2,17 +2,17 @@
  * Evaluates the conditions that modules wait for, while this node leads, and proposes the answers. The work is done in slices,
  * so that heartbeats continue however many conditions there are, and runs take turns, so that none delays the others for long.
  */
-import { specOf } from '../../core/cell/accessors.ts';
-import { itemsAhead, valuesOfNeed } from '../../core/cell/foreach.ts';
-import { inputsHashOfModule } from '../../core/cell/inputs.ts';
-import { ERROR_MESSAGE_LENGTH_MAX } from '../../core/cell/limits.ts';
-import { clip } from '../../core/cell/mutate.ts';
-import { needEnd } from '../../core/cell/need-ends.ts';
-import { seenParams } from '../../core/cell/seen-params.ts';
-import { declaredParams } from '../../core/cell/source.ts';
-import { moduleAt, type CellState, type ModuleRecord } from '../../core/cell/state.ts';
-import type { CellEvent, Decision } from '../../core/cell/types.ts';
-import { isAsked } from '../../core/cell/waves.ts';
+import { specOf } from '../../core/cell/state/accessors.ts';
+import { itemsAhead, valuesOfNeed } from '../../core/cell/rules/foreach.ts';
+import { inputsHashOfModule } from '../../core/cell/state/inputs.ts';
+import { ERROR_MESSAGE_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
+import { clip } from '../../core/cell/state/mutate.ts';
+import { needEnd } from '../../core/cell/state/dependency-results.ts';
+import { seenParams } from '../../core/cell/spec/visible-params.ts';
+import { declaredParams } from '../../core/cell/spec/source.ts';
+import { moduleAt, type CellState, type ModuleRecord } from '../../core/cell/state/state.ts';
+import type { CellEvent, Decision } from '../../core/cell/spec/types.ts';
+import { isAsked } from '../../core/cell/state/waves.ts';
 import type { RunNumber } from '../../core/lib/ids.ts';
 import { Slice } from '../../core/lib/slice.ts';
 import type { Timer } from '../../ports/clock.ts';

@@ -4,10 +4,10 @@
  * end before somebody has confirmed them, so the questions are sent at once and not with the next
  * tick.
  */
-import { isRecorded, itemOf, presentHolders } from '../../core/cell/copies.ts';
-import { blobsOfOutcome } from '../../core/cell/files.ts';
-import type { CellState, ModuleRecord } from '../../core/cell/state.ts';
-import type { Command, HolderItem } from '../../core/cell/types.ts';
+import { isRecorded, itemOf, presentHolders } from '../../core/cell/state/copies.ts';
+import { blobsOfOutcome } from '../../core/cell/spec/files.ts';
+import type { CellState, ModuleRecord } from '../../core/cell/state/state.ts';
+import type { Command, HolderItem } from '../../core/cell/spec/types.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import type { NodeContext } from '../context.ts';
 import type { CopyEnd, CopyRequests } from '../blobs/copy-requests.ts';

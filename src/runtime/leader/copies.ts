@@ -6,7 +6,7 @@
  * Which node is asked for a copy follows from the module and the nodes that are there, so a new
  * leader chooses the same ones. Whatever is not in the log is found out by asking.
  */
-import { specOf } from '../../core/cell/accessors.ts';
+import { specOf } from '../../core/cell/state/accessors.ts';
 import {
   areFilesMissed,
   areFilesWanted,
@@ -14,20 +14,20 @@ import {
   itemOf,
   presentHolders,
   takenFiles,
-} from '../../core/cell/copies.ts';
-import { blobsOfOutcome } from '../../core/cell/files.ts';
-import { producersOf } from '../../core/cell/foreach.ts';
-import { learnedDurationMs } from '../../core/cell/learned.ts';
-import { UNABLE_MAX } from '../../core/cell/limits.ts';
-import { invalidateProblem } from '../../core/cell/invalidate.ts';
+} from '../../core/cell/state/copies.ts';
+import { blobsOfOutcome } from '../../core/cell/spec/files.ts';
+import { producersOf } from '../../core/cell/rules/foreach.ts';
+import { learnedDurationMs } from '../../core/cell/state/duration-history.ts';
+import { UNABLE_MAX } from '../../core/cell/spec/limits.ts';
+import { invalidateProblem } from '../../core/cell/rules/invalidate.ts';
 import {
   isFinal,
   isRunFinal,
   moduleAt,
   type CellState,
   type ModuleRecord,
-} from '../../core/cell/state.ts';
-import type { Command, HolderItem, LostItem, ResultItem } from '../../core/cell/types.ts';
+} from '../../core/cell/state/state.ts';
+import type { Command, HolderItem, LostItem, ResultItem } from '../../core/cell/spec/types.ts';
 import type { NodeId, RunNumber } from '../../core/lib/ids.ts';
 import type { NodeContext } from '../context.ts';
 import type { Routine } from '../routine.ts';

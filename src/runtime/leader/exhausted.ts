@@ -3,8 +3,8 @@
  * on its disk, hands a module back and no attempt is counted. But a module that finds no room on
  * node after node is probably what fills them, so from then on its failures count.
  */
-import { moduleAt, type CellState } from '../../core/cell/state.ts';
-import type { ResultItem } from '../../core/cell/types.ts';
+import { moduleAt, type CellState } from '../../core/cell/state/state.ts';
+import type { ResultItem } from '../../core/cell/spec/types.ts';
 
 /**
  * How many executions of a module may end because their nodes lacked something before that counts

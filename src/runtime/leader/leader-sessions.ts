@@ -3,8 +3,8 @@
  * is there. Soft state: a new leader starts with "all heard just now" (a full new TTL for everybody, PROTOCOL §4).
  */
 import type { Fence, MemberId, NodeId, RunNumber, SessionId } from '../../core/lib/ids.ts';
-import type { CellState } from '../../core/cell/state.ts';
-import type { RunningClaim } from '../../core/cell/types.ts';
+import type { CellState } from '../../core/cell/state/state.ts';
+import type { RunningClaim } from '../../core/cell/spec/types.ts';
 import type { WorkMessage } from '../../protocol/messages.ts';
 import type { Transfer } from '../paced-sender.ts';
 

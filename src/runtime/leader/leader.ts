@@ -5,11 +5,11 @@
  * finds it out anew.
  */
 import type { Fence, LogIndex, NodeId, RunNumber, SessionId } from '../../core/lib/ids.ts';
-import { ownFailure } from '../../core/cell/outcome.ts';
-import { openNeeds, specOf } from '../../core/cell/accessors.ts';
-import { isFreeWhenLost } from '../../core/cell/claims.ts';
-import type { CellState, RunRecord } from '../../core/cell/state.ts';
-import type { CellEvent, Command, Reply, RunningClaim } from '../../core/cell/types.ts';
+import { ownFailure } from '../../core/cell/spec/outcome.ts';
+import { openNeeds, specOf } from '../../core/cell/state/accessors.ts';
+import { isFreeWhenLost } from '../../core/cell/rules/claims.ts';
+import type { CellState, RunRecord } from '../../core/cell/state/state.ts';
+import type { CellEvent, Command, Reply, RunningClaim } from '../../core/cell/spec/types.ts';
 import type { FailingNode } from '../../core/plan/failing-nodes.ts';
 import type { Contact, LeaderHint, StopReason, WorkMessage } from '../../protocol/messages.ts';
 import { Assigner } from './assigner.ts';

@@ -15,14 +15,14 @@ import {
   broughtFiles,
   logRefs,
   type BlobRef,
-} from '../../core/cell/files.ts';
+} from '../../core/cell/spec/files.ts';
 import {
   isFinal,
   moduleAt,
   type CellState,
   type ModuleRecord,
   type RunRecord,
-} from '../../core/cell/state.ts';
+} from '../../core/cell/state/state.ts';
 import type { NodeId, RunNumber } from '../../core/lib/ids.ts';
 import { INVENTORY_LEVEL } from '../../protocol/blob-codec.ts';
 import type { NodeContext } from '../context.ts';

@@ -2,10 +2,10 @@
  * Decides as the leader which ready modules are claimed for which nodes, and sends granted claims to them. The planner
  * (`src/core/plan`) chooses; this class says when, proposes its claims for the log, and tells it what became of them.
  */
-import { openNeeds } from '../../core/cell/accessors.ts';
-import type { CellState } from '../../core/cell/state.ts';
-import type { CellEvent, ClaimItem, Command, ResultItem } from '../../core/cell/types.ts';
-import { fenceAt } from '../../core/cell/kin.ts';
+import { openNeeds } from '../../core/cell/state/accessors.ts';
+import type { CellState } from '../../core/cell/state/state.ts';
+import type { CellEvent, ClaimItem, Command, ResultItem } from '../../core/cell/spec/types.ts';
+import { fenceAt } from '../../core/cell/state/lineage.ts';
 import type { Fence, LogIndex } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import type { PlacementSource } from '../../core/plan/explain-placement.ts';

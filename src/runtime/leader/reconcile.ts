@@ -1,12 +1,12 @@
 /** Compares the claims that a worker says it has with those that it has by the log. */
 import type { Fence, NodeId } from '../../core/lib/ids.ts';
-import { openNeeds, specOf } from '../../core/cell/accessors.ts';
-import { isLeftToOthers } from '../../core/cell/abroad.ts';
-import { freeable } from '../../core/cell/awaiting-copies.ts';
-import { copiesWanted } from '../../core/cell/copies.ts';
-import { isExclusive } from '../../core/cell/policy.ts';
-import { moduleAt, type CellState, type ModuleRecord } from '../../core/cell/state.ts';
-import type { RunningClaim } from '../../core/cell/types.ts';
+import { openNeeds, specOf } from '../../core/cell/state/accessors.ts';
+import { isLeftToOthers } from '../../core/cell/state/remote-executions.ts';
+import { freeable } from '../../core/cell/rules/awaiting-copies.ts';
+import { copiesWanted } from '../../core/cell/state/copies.ts';
+import { isExclusive } from '../../core/cell/spec/policy.ts';
+import { moduleAt, type CellState, type ModuleRecord } from '../../core/cell/state/state.ts';
+import type { RunningClaim } from '../../core/cell/spec/types.ts';
 import type { WorkMessage } from '../../protocol/messages.ts';
 import type { SoftSession } from './leader-sessions.ts';
 

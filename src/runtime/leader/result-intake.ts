@@ -1,7 +1,7 @@
 /**
  * Results on the leader: all that arrive in one turn share one log entry, and each sender gets its own verdicts back.
  */
-import type { ResultItem, ResultVerdict } from '../../core/cell/types.ts';
+import type { ResultItem, ResultVerdict } from '../../core/cell/spec/types.ts';
 import type { NodeContext } from '../context.ts';
 import type { Replica } from '../member/replica.ts';
 

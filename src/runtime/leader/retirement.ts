@@ -2,7 +2,7 @@
  * Removes finished runs from the log's state when they are too old or too many, so that the state
  * stays small.
  */
-import { retirable } from '../../core/cell/retention.ts';
+import { retirable } from '../../core/cell/rules/retention.ts';
 import type { Replica } from '../member/replica.ts';
 
 const RETIRE_EVERY_MS = 10_000;

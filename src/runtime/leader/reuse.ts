@@ -2,9 +2,14 @@
  * Ends ready modules with cached results. They need no execution, so they do not wait for a free
  * slot.
  */
-import { reusable } from '../../core/cell/cache.ts';
-import { isRunFinal, moduleAt, type CellState, type ModuleRecord } from '../../core/cell/state.ts';
-import type { CellEvent, ClaimItem } from '../../core/cell/types.ts';
+import { reusable } from '../../core/cell/rules/cache.ts';
+import {
+  isRunFinal,
+  moduleAt,
+  type CellState,
+  type ModuleRecord,
+} from '../../core/cell/state/state.ts';
+import type { CellEvent, ClaimItem } from '../../core/cell/spec/types.ts';
 
 /** Modules in one log entry: about 12 bytes each, far below the limit of an entry. */
 const ITEMS_PER_ENTRY = 2048;

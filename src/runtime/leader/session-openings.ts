@@ -5,7 +5,7 @@
 import { nodeOfMember, type MemberId, type NodeId, type SessionId } from '../../core/lib/ids.ts';
 import { nodeCapabilities } from '../../records/capabilities.ts';
 import { atLevel } from '../../records/level.ts';
-import type { Command } from '../../core/cell/types.ts';
+import type { Command } from '../../core/cell/spec/types.ts';
 import { jsonText } from '../../core/lib/json-text.ts';
 import type { LeaderHint, WorkMessage } from '../../protocol/messages.ts';
 import { Hasher } from '../../core/lib/hash.ts';

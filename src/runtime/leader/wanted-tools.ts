@@ -1,8 +1,8 @@
 /** Programs that live runs require. Nodes are told of them and look whether they have them. */
-import { isRunFinal, type CellState } from '../../core/cell/state.ts';
-import { requiresOf } from '../../core/cell/foreach-spec.ts';
-import { isOwnTool } from '../../core/cell/own-tools.ts';
-import type { ModuleSpec } from '../../core/cell/types.ts';
+import { isRunFinal, type CellState } from '../../core/cell/state/state.ts';
+import { requiresOf } from '../../core/cell/spec/foreach-spec.ts';
+import { isOwnTool } from '../../core/cell/spec/builtin-tools.ts';
+import type { ModuleSpec } from '../../core/cell/spec/types.ts';
 import type { WantedTool } from '../../core/lib/wanted-tool.ts';
 import { WANTED_TOOLS_MAX } from '../../protocol/limits.ts';
 

@@ -1,5 +1,5 @@
 /** The logs of one node: what it tells others of its executions, and readers of any module of the cell. */
-import type { Json } from '../../core/cell/types.ts';
+import type { Json } from '../../core/cell/spec/types.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import { isSkeinError } from '../../errors.ts';
 import type { BlobMessage } from '../../protocol/blob-codec.ts';

@@ -2,7 +2,7 @@
  * A log that has ended, by places in what was printed: a reader that followed it live goes on at the same place, though
  * its middle may have been cut out meanwhile. The mark of the cut takes the place of what was cut.
  */
-import type { LogRef } from '../../core/cell/types.ts';
+import type { LogRef } from '../../core/cell/spec/types.ts';
 import { utf8Length } from '../../core/lib/json-text.ts';
 import { cutMark } from '../../core/lib/log-mark.ts';
 import type { ExecutionLog } from './view.ts';

@@ -1,7 +1,7 @@
 /** Where the output of each execution of a module is, as far as the log of the cell knows. */
-import { moduleName } from '../../core/cell/accessors.ts';
-import type { EarlierExecution, LogRef } from '../../core/cell/types.ts';
-import { isFinal, type CellState, type ModuleRecord } from '../../core/cell/state.ts';
+import { moduleName } from '../../core/cell/state/accessors.ts';
+import type { EarlierExecution, LogRef } from '../../core/cell/spec/types.ts';
+import { isFinal, type CellState, type ModuleRecord } from '../../core/cell/state/state.ts';
 import type { Fence, NodeId, RunId } from '../../core/lib/ids.ts';
 import type { ModulePhaseShown } from '../api.ts';
 import { nodeName, shownPhase } from '../client/views.ts';

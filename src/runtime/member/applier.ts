@@ -15,7 +15,7 @@ import {
   type CellState,
   type Long,
 } from '../../core/cell/cell.ts';
-import type { Command } from '../../core/cell/types.ts';
+import type { Command } from '../../core/cell/spec/types.ts';
 import type { Entry } from '../../core/raft/types.ts';
 import type { NodeContext } from '../context.ts';
 import { stepsPerTurn } from '../turns.ts';

@@ -1,7 +1,7 @@
 /**
  * Remembers on disk how far the log is committed, which Raft itself forgets at a restart. A node that
  * takes over after a restart keeps the ids of the runs up to that point. Beyond it, the old cell may
- * have given the same id to another run (`renameUncertain` in `core/cell/kin.ts`).
+ * have given the same id to another run (`renameUncertain` in `core/cell/state/lineage.ts`).
  */
 import type { CellId, LogIndex, Term } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';

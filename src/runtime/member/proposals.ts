@@ -3,7 +3,7 @@
  * index, at last applied there or failed. Everybody who waits is told exactly once.
  */
 import type { LogIndex, Term } from '../../core/lib/ids.ts';
-import type { Command, Reply } from '../../core/cell/types.ts';
+import type { Command, Reply } from '../../core/cell/spec/types.ts';
 
 /** Commands waiting to be appended or committed. */
 export const PROPOSALS_MAX = 50_000;

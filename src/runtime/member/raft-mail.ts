@@ -9,7 +9,7 @@
  *
  * Any message may be late, so nothing but speed depends on this.
  */
-import type { CellEvent } from '../../core/cell/types.ts';
+import type { CellEvent } from '../../core/cell/spec/types.ts';
 import type { CellId, LogIndex, MemberId } from '../../core/lib/ids.ts';
 import { nodeOfMember } from '../../core/lib/ids.ts';
 import { coalesce } from '../../core/raft/coalesce.ts';

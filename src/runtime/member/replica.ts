@@ -6,7 +6,7 @@
 import { assert } from '../../core/lib/assert.ts';
 import type { CellId, LogIndex, MemberId, Term } from '../../core/lib/ids.ts';
 import type { Applied, CellState } from '../../core/cell/cell.ts';
-import type { CellEvent, Command } from '../../core/cell/types.ts';
+import type { CellEvent, Command } from '../../core/cell/spec/types.ts';
 import { isRemoved } from '../../core/raft/config.ts';
 import { Raft } from '../../core/raft/raft.ts';
 import type {

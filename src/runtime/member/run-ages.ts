@@ -5,7 +5,7 @@
  * no older than what has passed since. Marks outlive restarts; who has none yet takes all runs for new.
  */
 import type { CellId } from '../../core/lib/ids.ts';
-import { FINISHED_AGE_MAX_MS } from '../../core/cell/limits.ts';
+import { FINISHED_AGE_MAX_MS } from '../../core/cell/spec/limits.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import type { NodeContext } from '../context.ts';
 import { readAges, writeAges, type AgeMark } from '../storage/ages-file.ts';

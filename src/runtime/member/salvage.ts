@@ -3,8 +3,8 @@
  * left of the snapshots. The reducer answers every command, so entries that follow a gap still count for what they say.
  */
 import { apply, skip } from '../../core/cell/cell.ts';
-import { fromPieces, toSections } from '../../core/cell/snapshot.ts';
-import { createCell, type CellState } from '../../core/cell/state.ts';
+import { fromPieces, toSections } from '../../core/cell/snapshot/snapshot.ts';
+import { createCell, type CellState } from '../../core/cell/state/state.ts';
 import type { CellId, LogIndex, NodeId, Term } from '../../core/lib/ids.ts';
 import type { Plain } from '../../core/lib/plain.ts';
 import type { Config, Entry, SnapshotMeta } from '../../core/raft/types.ts';

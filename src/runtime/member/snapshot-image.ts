@@ -2,13 +2,13 @@
  * A cell's state as snapshot sections: the header first, then one section per run. A run that did not change since the
  * last snapshot is not encoded again.
  */
-import type { CellMutant } from '../../core/cell/mutants.ts';
+import type { CellMutant } from '../../core/cell/spec/mutants.ts';
 import type { CellId, LogIndex, RunNumber } from '../../core/lib/ids.ts';
 import type { Slice } from '../../core/lib/slice.ts';
 import type { Plain } from '../../core/lib/plain.ts';
-import { headerOf } from '../../core/cell/restore.ts';
-import { fromSections, toSections, type RunSection } from '../../core/cell/snapshot.ts';
-import { createCell, type CellHooks, type CellState } from '../../core/cell/state.ts';
+import { headerOf } from '../../core/cell/snapshot/restore.ts';
+import { fromSections, toSections, type RunSection } from '../../core/cell/snapshot/snapshot.ts';
+import { createCell, type CellHooks, type CellState } from '../../core/cell/state/state.ts';
 import type { Mutants } from '../../core/lib/mutants.ts';
 import type { SnapshotMeta } from '../../core/raft/types.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';

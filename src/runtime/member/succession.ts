@@ -1,6 +1,6 @@
 /** Makes of the log on a disk that of a cell of its own, which goes on where the old one was (`core/cell/successor.ts`). */
 import { apply, applyInSlices, mayTakeLong, skip } from '../../core/cell/cell.ts';
-import type { CellState } from '../../core/cell/state.ts';
+import type { CellState } from '../../core/cell/state/state.ts';
 import { succeed, type Succession } from '../../core/cell/successor.ts';
 import type { MemberId } from '../../core/lib/ids.ts';
 import type { Slice } from '../../core/lib/slice.ts';

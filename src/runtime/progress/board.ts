@@ -1,5 +1,5 @@
 /** What a leader has heard of how far modules are. Soft: a new leader hears it again within a second or so. */
-import type { CellState } from '../../core/cell/state.ts';
+import type { CellState } from '../../core/cell/state/state.ts';
 import type { Fence, NodeId } from '../../core/lib/ids.ts';
 import type { Progress } from '../../ports/executor.ts';
 import type { WorkMessage } from '../../protocol/messages.ts';

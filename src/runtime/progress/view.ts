@@ -1,7 +1,7 @@
 /** How far a run is: what its modules say, and how long it may still take. */
 import { moduleEtaMs, runEtaMs } from '../../core/plan/eta.ts';
-import { moduleName } from '../../core/cell/accessors.ts';
-import { isRunFinal, type CellState, type RunRecord } from '../../core/cell/state.ts';
+import { moduleName } from '../../core/cell/state/accessors.ts';
+import { isRunFinal, type CellState, type RunRecord } from '../../core/cell/state/state.ts';
 import type { Fence } from '../../core/lib/ids.ts';
 import type { Progress } from '../../ports/executor.ts';
 import type { RunProgress } from '../api.ts';

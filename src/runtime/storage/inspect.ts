@@ -2,7 +2,7 @@
  * What a disk is worth at the start of its node. A log with accepted runs in it is never taken for nothing: whatever is
  * wrong beside it or in it, it is kept until its cell is known to hold everything (`CellHost.heldByCell`).
  */
-import { LEVEL } from '../../core/cell/level.ts';
+import { LEVEL } from '../../core/cell/spec/level.ts';
 import type { CellId, MemberId, NodeId } from '../../core/lib/ids.ts';
 import { isMemberOf } from '../../core/lib/ids.ts';
 import type { Config, Entry } from '../../core/raft/types.ts';

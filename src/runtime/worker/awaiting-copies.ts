@@ -4,9 +4,9 @@
  * asked. When no node is left that could keep a copy, the result says so and counts with the copies
  * that there are.
  */
-import { blobsOfOutcome } from '../../core/cell/files.ts';
-import { HOLDERS_MAX, UNABLE_MAX } from '../../core/cell/limits.ts';
-import type { ResultItem, RunningClaim } from '../../core/cell/types.ts';
+import { blobsOfOutcome } from '../../core/cell/spec/files.ts';
+import { HOLDERS_MAX, UNABLE_MAX } from '../../core/cell/spec/limits.ts';
+import type { ResultItem, RunningClaim } from '../../core/cell/spec/types.ts';
 import type { Fence, NodeId } from '../../core/lib/ids.ts';
 import type { NodeContext } from '../context.ts';
 import type { CopyRequests } from '../blobs/copy-requests.ts';

@@ -2,7 +2,7 @@
  * Brings results from the end of an execution to the leader. Results whose files need copies wait
  * for those first. It also repeats the last checkpoint of each running module.
  */
-import type { ResultItem, RunningClaim } from '../../core/cell/types.ts';
+import type { ResultItem, RunningClaim } from '../../core/cell/spec/types.ts';
 import type { Fence } from '../../core/lib/ids.ts';
 import type { WorkMessage } from '../../protocol/messages.ts';
 import { AwaitingCopies, type AwaitingCopiesHooks } from './awaiting-copies.ts';

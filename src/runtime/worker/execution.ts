@@ -1,15 +1,21 @@
 /** Makes what the executor is told from a claim as the leader sends it. */
 import { jsonText } from '../../core/lib/json-text.ts';
 import { own as entryOf } from '../../core/lib/own.ts';
-import { requiresOfItems } from '../../core/cell/foreach-spec.ts';
-import type { Json, ModuleSpec, Requires, RunningClaim, RunSpec } from '../../core/cell/types.ts';
+import { requiresOfItems } from '../../core/cell/spec/foreach-spec.ts';
+import type {
+  Json,
+  ModuleSpec,
+  Requires,
+  RunningClaim,
+  RunSpec,
+} from '../../core/cell/spec/types.ts';
 import type { RunId } from '../../core/lib/ids.ts';
 import type { Execution } from '../../ports/executor.ts';
-import { listedOutputs, type ItemSource } from '../../core/cell/foreach.ts';
+import { listedOutputs, type ItemSource } from '../../core/cell/rules/foreach.ts';
 import type { Noted } from '../../core/lib/written.ts';
-import { legacyKey } from '../../core/cell/idempotency.ts';
-import { seenParams } from '../../core/cell/seen-params.ts';
-import { declaredParams } from '../../core/cell/source.ts';
+import { legacyKey } from '../../core/cell/state/idempotency.ts';
+import { seenParams } from '../../core/cell/spec/visible-params.ts';
+import { declaredParams } from '../../core/cell/spec/source.ts';
 import type { Given } from './given-files.ts';
 import type { AssignItem } from '../../protocol/messages.ts';
 

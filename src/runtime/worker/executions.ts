@@ -2,12 +2,12 @@
  * What this node executes, and what it was given and cannot begin yet. `Worker` talks with the leader; this class decides
  * what to take, start, stop and hand back.
  */
-import { copiesWanted } from '../../core/cell/copies.ts';
-import { GRACE_MS } from '../../core/cell/limits.ts';
-import { graceMsOf, isExclusive } from '../../core/cell/policy.ts';
-import type { CarriedClaim, PlacedClaim } from '../../core/cell/carried-claims.ts';
+import { copiesWanted } from '../../core/cell/state/copies.ts';
+import { GRACE_MS } from '../../core/cell/spec/limits.ts';
+import { graceMsOf, isExclusive } from '../../core/cell/spec/policy.ts';
+import type { CarriedClaim, PlacedClaim } from '../../core/cell/rules/carried-claims.ts';
 import { mutant } from '../../core/lib/mutants.ts';
-import type { Outcome, ResultItem, RunningClaim, RunSpec } from '../../core/cell/types.ts';
+import type { Outcome, ResultItem, RunningClaim, RunSpec } from '../../core/cell/spec/types.ts';
 import type { Fence, RunId, RunNumber, SessionId } from '../../core/lib/ids.ts';
 import type { AssignItem, WorkMessage } from '../../protocol/messages.ts';
 import type { NodeContext } from '../context.ts';

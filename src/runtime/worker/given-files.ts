@@ -1,12 +1,12 @@
 /** Which files a claim names, and how they become the inputs of its execution. */
-import { blobsOf, filesOf, withoutLinked } from '../../core/cell/files.ts';
+import { blobsOf, filesOf, withoutLinked } from '../../core/cell/spec/files.ts';
 import type {
   BlobFile,
   BlobFolder,
   FilesRef,
   FileTree,
   ModuleSpec,
-} from '../../core/cell/types.ts';
+} from '../../core/cell/spec/types.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import type { Execution, ExecutionInput } from '../../ports/executor.ts';
 import type { AssignItem } from '../../protocol/messages.ts';

@@ -3,9 +3,9 @@
  * this node. They hold their slots from the claim on, since fetching is a part of the execution: it
  * counts against the timeout, and a cancel ends it.
  */
-import { filesOf } from '../../core/cell/files.ts';
-import { isExclusive } from '../../core/cell/policy.ts';
-import type { BlobFile, FilesRef, FileTree, Outcome } from '../../core/cell/types.ts';
+import { filesOf } from '../../core/cell/spec/files.ts';
+import { isExclusive } from '../../core/cell/spec/policy.ts';
+import type { BlobFile, FilesRef, FileTree, Outcome } from '../../core/cell/spec/types.ts';
 import type { Cid, Fence, NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import { isSkeinError, SkeinError, type ErrorCode } from '../../errors.ts';

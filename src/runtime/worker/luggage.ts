@@ -2,8 +2,8 @@
  * What a node was at when it left its cell for another one. That one has most likely taken the runs in, and work of hours is
  * not to begin again for it: so executions go on and results are kept, until the new cell has said what they are called there.
  */
-import type { CarriedClaim } from '../../core/cell/carried-claims.ts';
-import type { ResultItem, RunningClaim } from '../../core/cell/types.ts';
+import type { CarriedClaim } from '../../core/cell/rules/carried-claims.ts';
+import type { ResultItem, RunningClaim } from '../../core/cell/spec/types.ts';
 import type { Fence, RunId, RunNumber } from '../../core/lib/ids.ts';
 
 /** Ids of runs that are remembered before those are forgotten of which this node has no claim. */

@@ -2,10 +2,10 @@
  * Puts the name of an item in front of its error: its number alone tells nobody which file or value
  * failed.
  */
-import { clip } from '../../core/cell/mutate.ts';
-import { fieldsOfItems } from '../../core/cell/foreach-spec.ts';
-import { valueName } from '../../core/cell/item-names.ts';
-import type { Outcome } from '../../core/cell/types.ts';
+import { clip } from '../../core/cell/state/mutate.ts';
+import { fieldsOfItems } from '../../core/cell/spec/foreach-spec.ts';
+import { valueName } from '../../core/cell/spec/item-names.ts';
+import type { Outcome } from '../../core/cell/spec/types.ts';
 import type { Execution, ExecutionItem } from '../../ports/executor.ts';
 
 /** Most characters of an item that are shown: it may be a long text or a whole object. */

@@ -4,7 +4,7 @@
  * one turn leave in one message.
  */
 import type { Fence } from '../../core/lib/ids.ts';
-import type { ResultItem, ResultVerdict, RunningClaim } from '../../core/cell/types.ts';
+import type { ResultItem, ResultVerdict, RunningClaim } from '../../core/cell/spec/types.ts';
 import type { NodeContext } from '../context.ts';
 import { sizeOf } from '../leader/result-intake.ts';
 import type { Routine } from '../routine.ts';

@@ -5,7 +5,7 @@
  */
 import type { RunId, RunNumber } from '../../core/lib/ids.ts';
 import type { Slice } from '../../core/lib/slice.ts';
-import type { RunSpec } from '../../core/cell/types.ts';
+import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { isSkeinError } from '../../errors.ts';
 import { SPEC_BYTES_MAX } from '../../protocol/limits.ts';
 import { decodeSpecInSlices } from '../../protocol/spec-codec.ts';

@@ -4,9 +4,9 @@
  * the log, so a node without one works the same way.
  */
 import type { CellId, MemberId, NodeId, SessionId } from '../../core/lib/ids.ts';
-import type { Capabilities, RunningClaim } from '../../core/cell/types.ts';
-import type { CarriedClaim, PlacedClaim } from '../../core/cell/carried-claims.ts';
-import { blobsOfOutcome, type BlobRef } from '../../core/cell/files.ts';
+import type { Capabilities, RunningClaim } from '../../core/cell/spec/types.ts';
+import type { CarriedClaim, PlacedClaim } from '../../core/cell/rules/carried-claims.ts';
+import { blobsOfOutcome, type BlobRef } from '../../core/cell/spec/files.ts';
 import type { LeaderHint, WorkMessage } from '../../protocol/messages.ts';
 import { clockDiffers, CLOCKS_AGREE_MS } from '../leader/clock-poll.ts';
 import type { NodeContext } from '../context.ts';

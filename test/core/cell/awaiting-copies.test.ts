@@ -1,8 +1,8 @@
 /** Claims that were executed and wait for copies of their files: they hold nothing, and give nothing back twice. */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
-import { hedgeProblem } from '../../../src/core/cell/hedges.ts';
-import { fromSections, toSections } from '../../../src/core/cell/snapshot.ts';
+import { hedgeProblem } from '../../../src/core/cell/rules/hedges.ts';
+import { fromSections, toSections } from '../../../src/core/cell/snapshot/snapshot.ts';
 import { nodeId, type Fence, type RunNumber } from '../../../src/core/lib/ids.ts';
 import { failed, hooks, module } from './cells.ts';
 import { Files, left, makes } from './files-cells.ts';

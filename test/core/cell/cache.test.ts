@@ -1,10 +1,10 @@
 /** A result stands for an execution where nothing that the execution depends on differs, and nowhere else. */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
-import { reusable } from '../../../src/core/cell/cache.ts';
-import { seenParams } from '../../../src/core/cell/seen-params.ts';
-import { fromSections, stateHash, toSections } from '../../../src/core/cell/snapshot.ts';
-import type { ModuleSpec, Outcome } from '../../../src/core/cell/types.ts';
+import { reusable } from '../../../src/core/cell/rules/cache.ts';
+import { seenParams } from '../../../src/core/cell/spec/visible-params.ts';
+import { fromSections, stateHash, toSections } from '../../../src/core/cell/snapshot/snapshot.ts';
+import type { ModuleSpec, Outcome } from '../../../src/core/cell/spec/types.ts';
 import { nodeId, type Cid } from '../../../src/core/lib/ids.ts';
 import { failed, hooks, module, spec, succeeded, TestCell, type ModuleSketch } from './cells.ts';
 

@@ -1,14 +1,14 @@
 /** Small cells for tests: short ways to say what a log says. */
 import { strict as assert } from 'node:assert';
 import { apply } from '../../../src/core/cell/cell.ts';
-import { ordinaryModule, ordinaryRun } from '../../../src/core/cell/policy.ts';
+import { ordinaryModule, ordinaryRun } from '../../../src/core/cell/spec/policy.ts';
 import {
   createCell,
   moduleAt,
   type CellState,
   type ModuleRecord,
-} from '../../../src/core/cell/state.ts';
-import { inputsHashOf } from '../../../src/core/cell/inputs.ts';
+} from '../../../src/core/cell/state/state.ts';
+import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
 import type {
   Capabilities,
   CellEvent,
@@ -22,7 +22,7 @@ import type {
   ResultItem,
   RunPolicy,
   RunSpec,
-} from '../../../src/core/cell/types.ts';
+} from '../../../src/core/cell/spec/types.ts';
 import { cellHooks } from '../../../src/runtime/member/snapshot-image.ts';
 import { jsonText } from '../../../src/core/lib/json-text.ts';
 import type { Slice } from '../../../src/core/lib/slice.ts';

@@ -1,12 +1,12 @@
 /** What an execution had got goes to the next one, and to nobody else. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { checkpointFor } from '../../../src/core/cell/checkpoints.ts';
-import { blobRefs } from '../../../src/core/cell/files.ts';
-import { inputsHashOf } from '../../../src/core/cell/inputs.ts';
-import { specProblem } from '../../../src/core/cell/run-spec.ts';
-import { fromSections, stateHash, toSections } from '../../../src/core/cell/snapshot.ts';
-import type { FilesRef, ModuleSpec } from '../../../src/core/cell/types.ts';
+import { checkpointFor } from '../../../src/core/cell/rules/checkpoints.ts';
+import { blobRefs } from '../../../src/core/cell/spec/files.ts';
+import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
+import { specProblem } from '../../../src/core/cell/spec/run-spec.ts';
+import { fromSections, stateHash, toSections } from '../../../src/core/cell/snapshot/snapshot.ts';
+import type { FilesRef, ModuleSpec } from '../../../src/core/cell/spec/types.ts';
 import type { Cid } from '../../../src/core/lib/ids.ts';
 import { failed, hooks, module, spec, succeeded, TestCell } from './cells.ts';
 

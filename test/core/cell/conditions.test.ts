@@ -1,12 +1,12 @@
 /** Modules that say when they are executed, and what the others of their run see of them. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { CANCELLED, FAILURE, SUCCESS } from '../../../src/core/cell/conditions.ts';
-import { valuesOfNeed } from '../../../src/core/cell/foreach.ts';
-import { inputsHashOf } from '../../../src/core/cell/inputs.ts';
-import { UNDER_ALL } from '../../../src/core/cell/limits.ts';
-import { needEnd } from '../../../src/core/cell/need-ends.ts';
-import type { Condition, ModuleSpec } from '../../../src/core/cell/types.ts';
+import { CANCELLED, FAILURE, SUCCESS } from '../../../src/core/cell/state/conditions.ts';
+import { valuesOfNeed } from '../../../src/core/cell/rules/foreach.ts';
+import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
+import { UNDER_ALL } from '../../../src/core/cell/spec/limits.ts';
+import { needEnd } from '../../../src/core/cell/state/dependency-results.ts';
+import type { Condition, ModuleSpec } from '../../../src/core/cell/spec/types.ts';
 import type { RunNumber } from '../../../src/core/lib/ids.ts';
 import { failed, module, succeeded, TestCell, type ModuleSketch } from './cells.ts';
 

@@ -1,15 +1,19 @@
 /** Copies (PROTOCOL §6): how many a result needs, who holds them, and what runs again when all are lost. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { areFilesMissed, areFilesWanted, copiesWanted } from '../../../src/core/cell/copies.ts';
+import {
+  areFilesMissed,
+  areFilesWanted,
+  copiesWanted,
+} from '../../../src/core/cell/state/copies.ts';
 import {
   GENERATIONS_MAX,
   HOLDERS_MAX,
   INPUTS_MISSED_MAX,
   UNABLE_MAX,
-} from '../../../src/core/cell/limits.ts';
-import { stateHash } from '../../../src/core/cell/snapshot.ts';
-import type { ModuleSpec } from '../../../src/core/cell/types.ts';
+} from '../../../src/core/cell/spec/limits.ts';
+import { stateHash } from '../../../src/core/cell/snapshot/snapshot.ts';
+import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';
 import { nodeId } from '../../../src/core/lib/ids.ts';
 import { failed, module, spec, succeeded, TestCell } from './cells.ts';
 import { chain, Files, left, makes, nodes, takes } from './files-cells.ts';

@@ -1,13 +1,13 @@
 /** Short ways to say what modules leave and take, and who has it. */
 import assert from 'node:assert/strict';
-import { fromSections, stateHash, toSections } from '../../../src/core/cell/snapshot.ts';
+import { fromSections, stateHash, toSections } from '../../../src/core/cell/snapshot/snapshot.ts';
 import type {
   FilesRef,
   ModuleFiles,
   ModuleSpec,
   Outcome,
   ResultItem,
-} from '../../../src/core/cell/types.ts';
+} from '../../../src/core/cell/spec/types.ts';
 import { nodeId, type Cid, type Fence, type NodeId } from '../../../src/core/lib/ids.ts';
 import { hooks, module, succeeded, TestCell } from './cells.ts';
 

@@ -1,10 +1,10 @@
 /** Files in the log: what is declared, what is reported, and what becomes of both. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { blobRefs, submittedFiles } from '../../../src/core/cell/files.ts';
-import { inputsHashOf } from '../../../src/core/cell/inputs.ts';
-import { specProblem } from '../../../src/core/cell/run-spec.ts';
-import { fromSections, stateHash, toSections } from '../../../src/core/cell/snapshot.ts';
+import { blobRefs, submittedFiles } from '../../../src/core/cell/spec/files.ts';
+import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
+import { specProblem } from '../../../src/core/cell/spec/run-spec.ts';
+import { fromSections, stateHash, toSections } from '../../../src/core/cell/snapshot/snapshot.ts';
 import type {
   FilesRef,
   Json,
@@ -12,7 +12,7 @@ import type {
   ModuleSpec,
   Outcome,
   RunSpec,
-} from '../../../src/core/cell/types.ts';
+} from '../../../src/core/cell/spec/types.ts';
 import { nodeId, type Cid, type RunNumber } from '../../../src/core/lib/ids.ts';
 import { hooks, module, spec, succeeded, TestCell } from './cells.ts';
 

@@ -1,11 +1,16 @@
 /** Plays a random log on the reducer and on the slow model, and compares them after every command. */
 import { strict as assert } from 'node:assert';
 import { apply } from '../../../src/core/cell/cell.ts';
-import { isOwnKey } from '../../../src/core/cell/foreach.ts';
-import { inputsHashOf } from '../../../src/core/cell/inputs.ts';
-import { LEVEL } from '../../../src/core/cell/level.ts';
-import { createCell, isRunFinal, moduleAt, type CellState } from '../../../src/core/cell/state.ts';
-import type { CellEvent, Command, Reply } from '../../../src/core/cell/types.ts';
+import { isOwnKey } from '../../../src/core/cell/rules/foreach.ts';
+import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
+import { LEVEL } from '../../../src/core/cell/spec/level.ts';
+import {
+  createCell,
+  isRunFinal,
+  moduleAt,
+  type CellState,
+} from '../../../src/core/cell/state/state.ts';
+import type { CellEvent, Command, Reply } from '../../../src/core/cell/spec/types.ts';
 import { fenceOf, nodeId } from '../../../src/core/lib/ids.ts';
 import { cellName, hooks, start } from './cells.ts';
 import { Oracle } from './oracle.ts';

@@ -1,8 +1,8 @@
 /** Short ways to say what modules with `foreach` are and do. */
 import assert from 'node:assert/strict';
-import { moduleName } from '../../../src/core/cell/accessors.ts';
-import type { ForeachSpec } from '../../../src/core/cell/foreach-spec.ts';
-import type { BlobFile, Json, Outcome } from '../../../src/core/cell/types.ts';
+import { moduleName } from '../../../src/core/cell/state/accessors.ts';
+import type { ForeachSpec } from '../../../src/core/cell/spec/foreach-spec.ts';
+import type { BlobFile, Json, Outcome } from '../../../src/core/cell/spec/types.ts';
 import { nodeId, type Cid, type RunNumber } from '../../../src/core/lib/ids.ts';
 import { succeeded, type ModuleSketch, type TestCell } from './cells.ts';
 

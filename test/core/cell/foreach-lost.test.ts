@@ -1,10 +1,10 @@
 /** Modules with `foreach` and files that are lost: a list is made again, or one item, and the rest waits or goes on. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { digestsOfFiles } from '../../../src/core/cell/files.ts';
-import { inputsHashOf } from '../../../src/core/cell/inputs.ts';
-import { fromSections, stateHash, toSections } from '../../../src/core/cell/snapshot.ts';
-import type { Outcome } from '../../../src/core/cell/types.ts';
+import { digestsOfFiles } from '../../../src/core/cell/spec/files.ts';
+import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
+import { fromSections, stateHash, toSections } from '../../../src/core/cell/snapshot/snapshot.ts';
+import type { Outcome } from '../../../src/core/cell/spec/types.ts';
 import { nodeId, type RunNumber } from '../../../src/core/lib/ids.ts';
 import { failed, hooks, module, succeeded, TestCell } from './cells.ts';
 import { cids, end, file, over, phases } from './foreach-cells.ts';

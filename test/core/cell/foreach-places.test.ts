@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
-import { digestedOutputs } from '../../../src/core/cell/files.ts';
-import { retirable } from '../../../src/core/cell/retention.ts';
-import { itemSource, listedFile } from '../../../src/core/cell/foreach.ts';
-import { inputsHashOf } from '../../../src/core/cell/inputs.ts';
-import { fromSections, toSections } from '../../../src/core/cell/snapshot.ts';
-import type { FilesRef, ResultItem } from '../../../src/core/cell/types.ts';
+import { digestedOutputs } from '../../../src/core/cell/spec/files.ts';
+import { retirable } from '../../../src/core/cell/rules/retention.ts';
+import { itemSource, listedFile } from '../../../src/core/cell/rules/foreach.ts';
+import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
+import { fromSections, toSections } from '../../../src/core/cell/snapshot/snapshot.ts';
+import type { FilesRef, ResultItem } from '../../../src/core/cell/spec/types.ts';
 import { nodeId } from '../../../src/core/lib/ids.ts';
 import type { Plain } from '../../../src/core/lib/plain.ts';
 import { encodeCommand } from '../../../src/protocol/command-codec.ts';

@@ -1,23 +1,23 @@
 /** Modules with `foreach`: what their list is, what becomes of the items, and what those behind them get. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { digestsOfFiles } from '../../../src/core/cell/files.ts';
+import { digestsOfFiles } from '../../../src/core/cell/spec/files.ts';
 import {
   filesOfNeed,
   itemSource,
   valuesForItem,
   valuesOfNeed,
-} from '../../../src/core/cell/foreach.ts';
-import { inputsHashOf } from '../../../src/core/cell/inputs.ts';
-import { specProblem } from '../../../src/core/cell/run-spec.ts';
-import { fromSections, stateHash, toSections } from '../../../src/core/cell/snapshot.ts';
+} from '../../../src/core/cell/rules/foreach.ts';
+import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
+import { specProblem } from '../../../src/core/cell/spec/run-spec.ts';
+import { fromSections, stateHash, toSections } from '../../../src/core/cell/snapshot/snapshot.ts';
 import type {
   BlobFile,
   FilesRef,
   Json,
   ModuleSpec,
   Outcome,
-} from '../../../src/core/cell/types.ts';
+} from '../../../src/core/cell/spec/types.ts';
 import { nodeId, type RunNumber } from '../../../src/core/lib/ids.ts';
 import { failed, hooks, module, spec, succeeded, TestCell, type ModuleSketch } from './cells.ts';
 import { cids, end, file, list, over, phases, valueOf } from './foreach-cells.ts';

@@ -1,10 +1,10 @@
 /** Groups of `concurrency`: at most one run is under way, who waits, who is replaced, and when the next one begins. */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
-import { claimProblem } from '../../../src/core/cell/claims.ts';
-import { GROUP_WAITING_MAX } from '../../../src/core/cell/limits.ts';
-import { fromSections, stateHash, toSections } from '../../../src/core/cell/snapshot.ts';
-import type { Concurrency, ModuleSpec } from '../../../src/core/cell/types.ts';
+import { claimProblem } from '../../../src/core/cell/rules/claims.ts';
+import { GROUP_WAITING_MAX } from '../../../src/core/cell/spec/limits.ts';
+import { fromSections, stateHash, toSections } from '../../../src/core/cell/snapshot/snapshot.ts';
+import type { Concurrency, ModuleSpec } from '../../../src/core/cell/spec/types.ts';
 import type { RunNumber, SessionId } from '../../../src/core/lib/ids.ts';
 import { failed, hooks, module, spec, succeeded, TestCell } from './cells.ts';
 

@@ -1,10 +1,15 @@
 /** Cells that were one, or become one, for tests of `kin.ts` and its kind. */
 import assert from 'node:assert/strict';
-import { householdPlain, runParcel, senderOf, tablesParcel } from '../../../src/core/cell/adopt.ts';
-import { homeOf, homesOf } from '../../../src/core/cell/kin.ts';
-import { TABLES_LEVEL } from '../../../src/core/cell/level.ts';
-import { fromSections, stateHash, toSections } from '../../../src/core/cell/snapshot.ts';
-import type { CellState } from '../../../src/core/cell/state.ts';
+import {
+  householdPlain,
+  runParcel,
+  senderOf,
+  tablesParcel,
+} from '../../../src/core/cell/merge/import.ts';
+import { homeOf, homesOf } from '../../../src/core/cell/state/lineage.ts';
+import { TABLES_LEVEL } from '../../../src/core/cell/spec/level.ts';
+import { fromSections, stateHash, toSections } from '../../../src/core/cell/snapshot/snapshot.ts';
+import type { CellState } from '../../../src/core/cell/state/state.ts';
 import { succeed } from '../../../src/core/cell/successor.ts';
 import { cellId, nodeId, type CellId } from '../../../src/core/lib/ids.ts';
 import type { Plain } from '../../../src/core/lib/plain.ts';

@@ -1,9 +1,9 @@
 /** Two copies of one module: what becomes of them, case by case. The model in oracle.test.ts has all of it at once. */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
-import { hedgeProblem } from '../../../src/core/cell/hedges.ts';
-import { LEVEL } from '../../../src/core/cell/level.ts';
-import type { ClaimItem } from '../../../src/core/cell/types.ts';
+import { hedgeProblem } from '../../../src/core/cell/rules/hedges.ts';
+import { LEVEL } from '../../../src/core/cell/spec/level.ts';
+import type { ClaimItem } from '../../../src/core/cell/spec/types.ts';
 import type { Fence, RunNumber, SessionId } from '../../../src/core/lib/ids.ts';
 import { TestCell, failed, module, succeeded, type ModuleSketch } from './cells.ts';
 

@@ -1,9 +1,9 @@
 /** What must hold after every command (PROTOCOL §9), computed the slow way from the records. */
 import { strict as assert } from 'node:assert';
-import { liveFences, specOf } from '../../../src/core/cell/accessors.ts';
-import { isFault, isMet } from '../../../src/core/cell/conditions.ts';
-import { isHedgeable } from '../../../src/core/cell/hedges.ts';
-import { limitsOf } from '../../../src/core/cell/seats.ts';
+import { liveFences, specOf } from '../../../src/core/cell/state/accessors.ts';
+import { isFault, isMet } from '../../../src/core/cell/state/conditions.ts';
+import { isHedgeable } from '../../../src/core/cell/rules/hedges.ts';
+import { limitsOf } from '../../../src/core/cell/state/permits.ts';
 import {
   isFinal,
   isRunFinal,
@@ -11,8 +11,8 @@ import {
   type CellState,
   type ModuleRecord,
   type RunRecord,
-} from '../../../src/core/cell/state.ts';
-import type { ModulePhase } from '../../../src/core/cell/types.ts';
+} from '../../../src/core/cell/state/state.ts';
+import type { ModulePhase } from '../../../src/core/cell/spec/types.ts';
 
 interface Seen {
   phase: ModulePhase;

@@ -1,11 +1,11 @@
 /** Goal: items are called by what they are, also files, long lists and runs that have ended. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { fileNames } from '../../../src/core/cell/file-names.ts';
-import { itemName, moduleTitle } from '../../../src/core/cell/item-names.ts';
-import { LEVEL } from '../../../src/core/cell/level.ts';
-import { LISTED_NAMES_LENGTH_MAX } from '../../../src/core/cell/limits.ts';
-import type { Outcome } from '../../../src/core/cell/types.ts';
+import { fileNames } from '../../../src/core/cell/spec/file-names.ts';
+import { itemName, moduleTitle } from '../../../src/core/cell/spec/item-names.ts';
+import { LEVEL } from '../../../src/core/cell/spec/level.ts';
+import { LISTED_NAMES_LENGTH_MAX } from '../../../src/core/cell/spec/limits.ts';
+import type { Outcome } from '../../../src/core/cell/spec/types.ts';
 import type { RunNumber } from '../../../src/core/lib/ids.ts';
 import { failed, module, succeeded, TestCell } from './cells.ts';
 import { cids, end, list, over } from './foreach-cells.ts';

@@ -1,8 +1,8 @@
 /** Goal: what one cell has, another one can go on with, once, whatever the two did meanwhile (PROTOCOL §7). */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { findRun } from '../../../src/core/cell/accessors.ts';
-import { fenceAt } from '../../../src/core/cell/kin.ts';
+import { findRun } from '../../../src/core/cell/state/accessors.ts';
+import { fenceAt } from '../../../src/core/cell/state/lineage.ts';
 import { cellId, nodeId, type RunNumber } from '../../../src/core/lib/ids.ts';
 import { cellName, module, spec, succeeded, TestCell } from './cells.ts';
 import { copyOf, goOn, handOver, isWhole, successor } from './halves.ts';

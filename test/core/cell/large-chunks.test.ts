@@ -1,14 +1,14 @@
 /** Goal: from level 5 on a merge chunk may be larger than any submit, and the parts of such chunks stay bounded. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { runParcel, senderOf } from '../../../src/core/cell/adopt.ts';
-import { homesOf } from '../../../src/core/cell/kin.ts';
+import { runParcel, senderOf } from '../../../src/core/cell/merge/import.ts';
+import { homesOf } from '../../../src/core/cell/state/lineage.ts';
 import {
   MERGE_CHUNK_BYTES_MAX,
   PART_BYTES_MAX,
   PARTS_PER_MERGE_CHUNK_MAX,
-} from '../../../src/core/cell/limits.ts';
-import { sectionOf } from '../../../src/core/cell/snapshot.ts';
+} from '../../../src/core/cell/spec/limits.ts';
+import { sectionOf } from '../../../src/core/cell/snapshot/snapshot.ts';
 import { encodePlain } from '../../../src/protocol/plain-codec.ts';
 import { cellName, module, TestCell } from './cells.ts';
 import { goOn, isWhole, successor } from './halves.ts';

@@ -1,14 +1,14 @@
 /** Goal: after a merge, the record of a run tells what happened on both sides. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { findRun } from '../../../src/core/cell/accessors.ts';
-import { idempotencyKeyOf } from '../../../src/core/cell/idempotency.ts';
-import { inputsHashOf } from '../../../src/core/cell/inputs.ts';
-import { LEVEL } from '../../../src/core/cell/level.ts';
-import { UNDER_ALL } from '../../../src/core/cell/limits.ts';
-import { executionsOf } from '../../../src/core/cell/past.ts';
-import type { RunRecord } from '../../../src/core/cell/state.ts';
-import type { ModuleSpec, Outcome } from '../../../src/core/cell/types.ts';
+import { findRun } from '../../../src/core/cell/state/accessors.ts';
+import { idempotencyKeyOf } from '../../../src/core/cell/state/idempotency.ts';
+import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
+import { LEVEL } from '../../../src/core/cell/spec/level.ts';
+import { UNDER_ALL } from '../../../src/core/cell/spec/limits.ts';
+import { executionsOf } from '../../../src/core/cell/state/execution-history.ts';
+import type { RunRecord } from '../../../src/core/cell/state/state.ts';
+import type { ModuleSpec, Outcome } from '../../../src/core/cell/spec/types.ts';
 import { nodeId, type Cid } from '../../../src/core/lib/ids.ts';
 import { cellName, failed, module, spec, succeeded, TestCell } from './cells.ts';
 import { copyOf, goOn, handOver, isWhole, successor } from './halves.ts';

@@ -1,10 +1,10 @@
 /** Goal: whatever two halves of a cluster did, nothing answered is lost when they meet, and nothing that only one may do is done twice. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { findRun } from '../../../src/core/cell/accessors.ts';
-import { placeClaims } from '../../../src/core/cell/carried-claims.ts';
-import { UNDER_ALL } from '../../../src/core/cell/limits.ts';
-import type { ModuleSpec } from '../../../src/core/cell/types.ts';
+import { findRun } from '../../../src/core/cell/state/accessors.ts';
+import { placeClaims } from '../../../src/core/cell/rules/carried-claims.ts';
+import { UNDER_ALL } from '../../../src/core/cell/spec/limits.ts';
+import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';
 import { cellId, nodeId, type RunNumber, type SessionId } from '../../../src/core/lib/ids.ts';
 import { encodePlain } from '../../../src/protocol/plain-codec.ts';
 import { cellName, failed, module, spec, succeeded, TestCell } from './cells.ts';

@@ -1,5 +1,5 @@
 /** The rules of copies, slow and obvious: every question is answered from the specifications of all modules of the run. */
-import type { ResultItem } from '../../../src/core/cell/types.ts';
+import type { ResultItem } from '../../../src/core/cell/spec/types.ts';
 import type { OracleModule } from './oracle-module.ts';
 
 /** Outputs of `from` that this module takes. */

@@ -1,5 +1,5 @@
 /** Which claims the slow model grants, and what it looks at for that. */
-import type { RunSpec } from '../../../src/core/cell/types.ts';
+import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
 import {
   fits,
   isTemplate,

@@ -1,6 +1,6 @@
 /** What the slow model knows of one module, and the rules that need no more than that. */
 import { versionFits } from '../../../src/core/lib/version-range.ts';
-import type { Capabilities, ModuleSpec } from '../../../src/core/cell/types.ts';
+import type { Capabilities, ModuleSpec } from '../../../src/core/cell/spec/types.ts';
 
 export interface PastClaim {
   readonly fence: number;

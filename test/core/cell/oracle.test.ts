@@ -1,7 +1,7 @@
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import * as fc from 'fast-check';
-import { policyMutants } from '../../../src/core/cell/mutants.ts';
+import { policyMutants } from '../../../src/core/cell/spec/mutants.ts';
 import { followLog } from './follow-log.ts';
 import { steps } from './random-log.ts';
 

@@ -2,8 +2,8 @@
  * The rules of claims and results once more, slow and obvious: every module keeps its whole history of claims, and
  * every question is answered by looking through all of it. No counters, no tables, nothing incremental.
  */
-import { GENERATIONS_MAX, INPUTS_MISSED_MAX } from '../../../src/core/cell/limits.ts';
-import type { Command, Decision, ResultItem, RunSpec } from '../../../src/core/cell/types.ts';
+import { GENERATIONS_MAX, INPUTS_MISSED_MAX } from '../../../src/core/cell/spec/limits.ts';
+import type { Command, Decision, ResultItem, RunSpec } from '../../../src/core/cell/spec/types.ts';
 import { isMissed, needsCopies } from './oracle-files.ts';
 import { OracleGrants } from './oracle-grants.ts';
 import {

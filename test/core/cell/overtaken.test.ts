@@ -1,9 +1,9 @@
 /** What an execution began with is lost and made again while it goes on: its result counts if that is the same, or not there yet. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { checkpointFor } from '../../../src/core/cell/checkpoints.ts';
-import { inputsHashOf } from '../../../src/core/cell/inputs.ts';
-import type { ModuleSpec, Outcome } from '../../../src/core/cell/types.ts';
+import { checkpointFor } from '../../../src/core/cell/rules/checkpoints.ts';
+import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
+import type { ModuleSpec, Outcome } from '../../../src/core/cell/spec/types.ts';
 import { nodeId, type Fence } from '../../../src/core/lib/ids.ts';
 import { module, succeeded } from './cells.ts';
 import { Files, left, makes, ref, takes } from './files-cells.ts';

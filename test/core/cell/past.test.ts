@@ -1,12 +1,12 @@
 /** Goal: what happened to a module is told execution by execution, and takes a bounded amount of memory. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { LEVEL } from '../../../src/core/cell/level.ts';
-import { PAST_EXECUTIONS_MAX } from '../../../src/core/cell/limits.ts';
-import { countingTimes, executionsOf } from '../../../src/core/cell/past.ts';
-import { fromSections, toSections } from '../../../src/core/cell/snapshot.ts';
-import type { ModuleRecord } from '../../../src/core/cell/state.ts';
-import type { Outcome } from '../../../src/core/cell/types.ts';
+import { LEVEL } from '../../../src/core/cell/spec/level.ts';
+import { PAST_EXECUTIONS_MAX } from '../../../src/core/cell/spec/limits.ts';
+import { countingTimes, executionsOf } from '../../../src/core/cell/state/execution-history.ts';
+import { fromSections, toSections } from '../../../src/core/cell/snapshot/snapshot.ts';
+import type { ModuleRecord } from '../../../src/core/cell/state/state.ts';
+import type { Outcome } from '../../../src/core/cell/spec/types.ts';
 import { failed, hooks, module, start, succeeded, TestCell } from './cells.ts';
 
 function cellAt(level: number): TestCell {

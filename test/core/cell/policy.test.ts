@@ -1,8 +1,8 @@
 /** Pauses, limits, parallelism and barriers: each rule by itself. The model in oracle.test.ts has all of them at once. */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
-import { claimProblem } from '../../../src/core/cell/claims.ts';
-import { holdersOf } from '../../../src/core/cell/seats.ts';
+import { claimProblem } from '../../../src/core/cell/rules/claims.ts';
+import { holdersOf } from '../../../src/core/cell/state/permits.ts';
 import type { SessionId, RunNumber } from '../../../src/core/lib/ids.ts';
 import { TestCell, failed, module, succeeded, type ModuleSketch } from './cells.ts';
 

@@ -5,8 +5,8 @@ import {
   DECLINED_WAIT_MS,
   SUMMARY_TAILS_LENGTH_MAX,
   TAIL_LENGTH_MAX,
-} from '../../../src/core/cell/limits.ts';
-import type { LogRef, Outcome } from '../../../src/core/cell/types.ts';
+} from '../../../src/core/cell/spec/limits.ts';
+import type { LogRef, Outcome } from '../../../src/core/cell/spec/types.ts';
 import type { Cid } from '../../../src/core/lib/ids.ts';
 import { TestCell, failed, module, succeeded } from './cells.ts';
 

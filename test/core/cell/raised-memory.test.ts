@@ -1,8 +1,8 @@
 /** Goal: who was killed for want of memory gets more, as far as there is any, and keeps it. */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
-import { LEVEL } from '../../../src/core/cell/level.ts';
-import { fromSections, stateHash, toSections } from '../../../src/core/cell/snapshot.ts';
+import { LEVEL } from '../../../src/core/cell/spec/level.ts';
+import { fromSections, stateHash, toSections } from '../../../src/core/cell/snapshot/snapshot.ts';
 import { explain } from '../../../src/core/plan/explain.ts';
 import { capabilities, failed, hooks, module, succeeded, TestCell } from './cells.ts';
 

@@ -3,10 +3,10 @@
  * late, doubled and misdirected commands hit something real.
  */
 import * as fc from 'fast-check';
-import { inputsHashOf } from '../../../src/core/cell/inputs.ts';
-import type { CellState } from '../../../src/core/cell/state.ts';
-import { isAsked } from '../../../src/core/cell/waves.ts';
-import type { ForeachSource } from '../../../src/core/cell/foreach-spec.ts';
+import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
+import type { CellState } from '../../../src/core/cell/state/state.ts';
+import { isAsked } from '../../../src/core/cell/state/waves.ts';
+import type { ForeachSource } from '../../../src/core/cell/spec/foreach-spec.ts';
 import type {
   ClaimItem,
   Command,
@@ -18,7 +18,7 @@ import type {
   ResultItem,
   RunningClaim,
   RunSpec,
-} from '../../../src/core/cell/types.ts';
+} from '../../../src/core/cell/spec/types.ts';
 import { cellId, nodeId, type Cid, type NodeId } from '../../../src/core/lib/ids.ts';
 import { capabilities, cellName, failed, module, spec, start, succeeded } from './cells.ts';
 

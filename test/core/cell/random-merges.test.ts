@@ -2,15 +2,20 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
-import { cancelledFor, findRun, moduleName } from '../../../src/core/cell/accessors.ts';
+import { cancelledFor, findRun, moduleName } from '../../../src/core/cell/state/accessors.ts';
 import { apply } from '../../../src/core/cell/cell.ts';
-import { idempotencyKeyOf } from '../../../src/core/cell/idempotency.ts';
-import { moduleTitle } from '../../../src/core/cell/item-names.ts';
-import { LEVEL } from '../../../src/core/cell/level.ts';
+import { idempotencyKeyOf } from '../../../src/core/cell/state/idempotency.ts';
+import { moduleTitle } from '../../../src/core/cell/spec/item-names.ts';
+import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import { isOlder } from '../../../src/core/cell/merge/group-order.ts';
-import { stateHash, toSections } from '../../../src/core/cell/snapshot.ts';
-import { countOf, isFinal, isRunFinal, type CellState } from '../../../src/core/cell/state.ts';
-import type { Command } from '../../../src/core/cell/types.ts';
+import { stateHash, toSections } from '../../../src/core/cell/snapshot/snapshot.ts';
+import {
+  countOf,
+  isFinal,
+  isRunFinal,
+  type CellState,
+} from '../../../src/core/cell/state/state.ts';
+import type { Command } from '../../../src/core/cell/spec/types.ts';
 import { cellId } from '../../../src/core/lib/ids.ts';
 import { cellName, TestCell } from './cells.ts';
 import { copyOf, goOn, handOver } from './halves.ts';

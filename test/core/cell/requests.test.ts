@@ -1,8 +1,8 @@
 /** Request keys and Submits in parts: one run per key, nothing kept for ever. */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
-import * as limits from '../../../src/core/cell/limits.ts';
-import { fromSections, stateHash, toSections } from '../../../src/core/cell/snapshot.ts';
+import * as limits from '../../../src/core/cell/spec/limits.ts';
+import { fromSections, stateHash, toSections } from '../../../src/core/cell/snapshot/snapshot.ts';
 import { uuidV7 } from '../../../src/core/lib/uuid-v7.ts';
 import { TestCell, hooks, module, spec, start } from './cells.ts';
 

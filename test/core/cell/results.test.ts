@@ -1,9 +1,9 @@
 /** One test per sentence of PROTOCOL §6 about claims, fences and results. */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
-import { inputsHashOf } from '../../../src/core/cell/inputs.ts';
-import { DECLINED_WAIT_MS } from '../../../src/core/cell/limits.ts';
-import type { ClaimItem } from '../../../src/core/cell/types.ts';
+import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
+import { DECLINED_WAIT_MS } from '../../../src/core/cell/spec/limits.ts';
+import type { ClaimItem } from '../../../src/core/cell/spec/types.ts';
 import {
   CLAIMS_PER_BATCH_MAX,
   fenceOf,

@@ -1,7 +1,12 @@
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import * as fc from 'fast-check';
-import { parseRunId, runIdOf, runNumberOfShort, shortIdOf } from '../../../src/core/cell/run-id.ts';
+import {
+  parseRunId,
+  runIdOf,
+  runNumberOfShort,
+  shortIdOf,
+} from '../../../src/core/cell/spec/run-id.ts';
 import { cellId } from '../../../src/core/lib/ids.ts';
 import { cellName } from './cells.ts';
 

@@ -1,13 +1,13 @@
 /** The life of a run: Submit, retries, failure of branches, Cancel, summary, Retire, Close. */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
-import { findRun, runsNewestFirst } from '../../../src/core/cell/accessors.ts';
+import { findRun, runsNewestFirst } from '../../../src/core/cell/state/accessors.ts';
 import { apply } from '../../../src/core/cell/cell.ts';
-import { retirable } from '../../../src/core/cell/retention.ts';
-import { learnedDurationMs } from '../../../src/core/cell/learned.ts';
-import * as limits from '../../../src/core/cell/limits.ts';
-import { createCell } from '../../../src/core/cell/state.ts';
-import type { Command, ModuleSpec, Outcome, RunSpec } from '../../../src/core/cell/types.ts';
+import { retirable } from '../../../src/core/cell/rules/retention.ts';
+import { learnedDurationMs } from '../../../src/core/cell/state/duration-history.ts';
+import * as limits from '../../../src/core/cell/spec/limits.ts';
+import { createCell } from '../../../src/core/cell/state/state.ts';
+import type { Command, ModuleSpec, Outcome, RunSpec } from '../../../src/core/cell/spec/types.ts';
 import { cellId, nodeId } from '../../../src/core/lib/ids.ts';
 import { agesAt, TestCell, failed, hooks, module, spec, start, succeeded } from './cells.ts';
 

@@ -1,7 +1,7 @@
 /** One test per sentence of PROTOCOL §4 that is the reducer's. */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
-import { sessionOf } from '../../../src/core/cell/accessors.ts';
+import { sessionOf } from '../../../src/core/cell/state/accessors.ts';
 import { nodeId } from '../../../src/core/lib/ids.ts';
 import { TestCell, capabilities, failed, module, succeeded } from './cells.ts';
 

@@ -2,15 +2,15 @@ import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import * as fc from 'fast-check';
 import { apply } from '../../../src/core/cell/cell.ts';
-import { LEVEL } from '../../../src/core/cell/level.ts';
+import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import {
   fromPieces,
   fromSections,
   stateHash,
   toSections,
-} from '../../../src/core/cell/snapshot.ts';
-import { createCell, type CellState } from '../../../src/core/cell/state.ts';
-import type { Command } from '../../../src/core/cell/types.ts';
+} from '../../../src/core/cell/snapshot/snapshot.ts';
+import { createCell, type CellState } from '../../../src/core/cell/state/state.ts';
+import type { Command } from '../../../src/core/cell/spec/types.ts';
 import type { Plain } from '../../../src/core/lib/plain.ts';
 import { nodeId } from '../../../src/core/lib/ids.ts';
 import { isSkeinError } from '../../../src/errors.ts';

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
-import { LEVEL } from '../../../src/core/cell/level.ts';
-import { TOMBSTONES_MAX, WRITES_MAX } from '../../../src/core/cell/limits.ts';
+import { LEVEL } from '../../../src/core/cell/spec/level.ts';
+import { TOMBSTONES_MAX, WRITES_MAX } from '../../../src/core/cell/spec/limits.ts';
 import { mergeTable } from '../../../src/core/cell/tables/merge.ts';
 import { putRow } from '../../../src/core/cell/tables/rows.ts';
 import { readTable, tablePlain } from '../../../src/core/cell/tables/snapshot.ts';

@@ -1,9 +1,9 @@
 /** Goal: of the runs that parts made of one request one goes on, whoever meets whom, and whatever was forgotten. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { findRun } from '../../../src/core/cell/accessors.ts';
-import { LEVEL } from '../../../src/core/cell/level.ts';
-import type { RunRecord } from '../../../src/core/cell/state.ts';
+import { findRun } from '../../../src/core/cell/state/accessors.ts';
+import { LEVEL } from '../../../src/core/cell/spec/level.ts';
+import type { RunRecord } from '../../../src/core/cell/state/state.ts';
 import { cellId, type SessionId } from '../../../src/core/lib/ids.ts';
 import { cellName, failed, module, succeeded, TestCell } from './cells.ts';
 import { copyOf, goOn, handOver, isWhole } from './halves.ts';

@@ -1,7 +1,7 @@
 /** A run does not end before it is known that the files are there that it took over from earlier results. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { ModuleSpec } from '../../../src/core/cell/types.ts';
+import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';
 import { nodeId } from '../../../src/core/lib/ids.ts';
 import { failed, module, succeeded } from './cells.ts';
 import { Files, left, makes, takes } from './files-cells.ts';

@@ -3,14 +3,14 @@ import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import * as fc from 'fast-check';
 import { apply } from '../../../src/core/cell/cell.ts';
-import { inputsHashOf } from '../../../src/core/cell/inputs.ts';
-import { fromSections, stateHash, toSections } from '../../../src/core/cell/snapshot.ts';
+import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
+import { fromSections, stateHash, toSections } from '../../../src/core/cell/snapshot/snapshot.ts';
 import {
   createCell,
   isRunFinal,
   type CellState,
   type ModuleRecord,
-} from '../../../src/core/cell/state.ts';
+} from '../../../src/core/cell/state/state.ts';
 import { nodeId } from '../../../src/core/lib/ids.ts';
 import { cellName, hooks, start } from './cells.ts';
 import { Invariants } from './invariants.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { build } from 'esbuild';
-import { cellMutants, policyMutants } from '../../../src/core/cell/mutants.ts';
+import { cellMutants, policyMutants } from '../../../src/core/cell/spec/mutants.ts';
 import { raftMutants } from '../../../src/core/raft/mutants.ts';
 import { runtimeMutants } from '../../../src/runtime/mutants.ts';
 

@@ -1,7 +1,7 @@
 /** Goal: what takes files that nobody has who is there is not given to anybody, and stands in nobody's way; within a moment when somebody is. */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
-import type { Outcome } from '../../../src/core/cell/types.ts';
+import type { Outcome } from '../../../src/core/cell/spec/types.ts';
 import { nodeId, type Cid, type RunNumber, type SessionId } from '../../../src/core/lib/ids.ts';
 import { explain } from '../../../src/core/plan/explain.ts';
 import { INPUTS_LOOKED_MS, LOST_INPUTS_WAIT_MS } from '../../../src/core/plan/limits.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { moduleEtaMs, runEtaMs } from '../../../src/core/plan/eta.ts';
-import type { RunRecord } from '../../../src/core/cell/state.ts';
+import type { RunRecord } from '../../../src/core/cell/state/state.ts';
 import { module, succeeded, TestCell } from '../cell/cells.ts';
 
 function took(durationMs: number): ReturnType<typeof succeeded> {

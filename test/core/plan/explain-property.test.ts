@@ -4,15 +4,15 @@ import test from 'node:test';
 import { drained } from '../../../src/core/lib/slice.ts';
 import * as fc from 'fast-check';
 import { apply } from '../../../src/core/cell/cell.ts';
-import { claimProblem } from '../../../src/core/cell/claims.ts';
-import { specOf } from '../../../src/core/cell/accessors.ts';
+import { claimProblem } from '../../../src/core/cell/rules/claims.ts';
+import { specOf } from '../../../src/core/cell/state/accessors.ts';
 import {
   createCell,
   isFinal,
   isRunFinal,
   type CellState,
   type ModuleRecord,
-} from '../../../src/core/cell/state.ts';
+} from '../../../src/core/cell/state/state.ts';
 import { Explainer, type Explanation, type ReasonCode } from '../../../src/core/plan/explain.ts';
 import { nodeId } from '../../../src/core/lib/ids.ts';
 import { queueView } from '../../../src/runtime/client/queue-view.ts';

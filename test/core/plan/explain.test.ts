@@ -1,7 +1,7 @@
 /** Goal: for every reason why a module is not running there is a sentence that names what would help, and a word for each node. */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
-import { UNDER_ALL } from '../../../src/core/cell/limits.ts';
+import { UNDER_ALL } from '../../../src/core/cell/spec/limits.ts';
 import { succeed } from '../../../src/core/cell/successor.ts';
 import { drained, Slice } from '../../../src/core/lib/slice.ts';
 import {
@@ -19,7 +19,7 @@ import {
 } from '../../../src/core/plan/explain.ts';
 import type { NodeOutlook } from '../../../src/core/plan/explain-nodes.ts';
 import { span } from '../../../src/core/plan/explain-words.ts';
-import type { ModulePolicy, ModuleSpec, RunPolicy } from '../../../src/core/cell/types.ts';
+import type { ModulePolicy, ModuleSpec, RunPolicy } from '../../../src/core/cell/spec/types.ts';
 import { TestCell, failed, module, succeeded } from '../cell/cells.ts';
 
 const policy = (more: Partial<ModulePolicy>): { readonly policy: ModulePolicy } => ({

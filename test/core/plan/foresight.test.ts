@@ -2,8 +2,8 @@
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import * as fc from 'fast-check';
-import { isRunFinal } from '../../../src/core/cell/state.ts';
-import type { ClaimItem, Command, Outcome, ResultItem } from '../../../src/core/cell/types.ts';
+import { isRunFinal } from '../../../src/core/cell/state/state.ts';
+import type { ClaimItem, Command, Outcome, ResultItem } from '../../../src/core/cell/spec/types.ts';
 import type { RunNumber } from '../../../src/core/lib/ids.ts';
 import { Planner } from '../../../src/core/plan/planner.ts';
 import { TestCell, failed, module, spec, succeeded } from '../cell/cells.ts';

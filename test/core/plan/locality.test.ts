@@ -4,9 +4,14 @@
  */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
-import type { FilesRef, ModuleSpec, Outcome, ResultItem } from '../../../src/core/cell/types.ts';
-import { inputsHashOf } from '../../../src/core/cell/inputs.ts';
-import { moduleAt } from '../../../src/core/cell/state.ts';
+import type {
+  FilesRef,
+  ModuleSpec,
+  Outcome,
+  ResultItem,
+} from '../../../src/core/cell/spec/types.ts';
+import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
+import { moduleAt } from '../../../src/core/cell/state/state.ts';
 import { nodeId, type Cid, type RunNumber, type SessionId } from '../../../src/core/lib/ids.ts';
 import { Explainer, type Explanation } from '../../../src/core/plan/explain.ts';
 import {

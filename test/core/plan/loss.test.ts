@@ -1,7 +1,7 @@
 /** Goal: what is said of the loss of a node is what the reducer then does, and costs a look at each module. */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
-import type { Outcome } from '../../../src/core/cell/types.ts';
+import type { Outcome } from '../../../src/core/cell/spec/types.ts';
 import { nodeId, type Cid, type RunNumber, type SessionId } from '../../../src/core/lib/ids.ts';
 import { drained, Slice } from '../../../src/core/lib/slice.ts';
 import { leadLoss, lossText } from '../../../src/core/plan/loss-words.ts';

@@ -1,7 +1,7 @@
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import * as fc from 'fast-check';
-import type { ModuleSpec } from '../../../src/core/cell/types.ts';
+import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';
 import { STEPS_PER_SLICE } from '../../../src/core/lib/slice.ts';
 import { SEARCH_STEPS_MAX } from '../../../src/core/plan/limits.ts';
 import { planSchedule } from '../../../src/core/plan/schedule.ts';

@@ -2,7 +2,7 @@
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import * as fc from 'fast-check';
-import type { EarlierExecution, ModuleSpec } from '../../../src/core/cell/types.ts';
+import type { EarlierExecution, ModuleSpec } from '../../../src/core/cell/spec/types.ts';
 import { nodeId, type Cid, type NodeId } from '../../../src/core/lib/ids.ts';
 import type { PlannableSession } from '../../../src/core/plan/planner.ts';
 import {

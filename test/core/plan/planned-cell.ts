@@ -1,7 +1,7 @@
 /** A cell with a planner that follows it. */
 import { strict as assert } from 'node:assert';
-import type { CellState } from '../../../src/core/cell/state.ts';
-import type { ClaimItem } from '../../../src/core/cell/types.ts';
+import type { CellState } from '../../../src/core/cell/state/state.ts';
+import type { ClaimItem } from '../../../src/core/cell/spec/types.ts';
 import { Planner, type PlannableSession } from '../../../src/core/plan/planner.ts';
 import { TestCell } from '../cell/cells.ts';
 

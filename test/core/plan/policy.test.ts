@@ -2,7 +2,7 @@
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import * as fc from 'fast-check';
-import type { ClaimItem, ModuleSpec, RunPolicy } from '../../../src/core/cell/types.ts';
+import type { ClaimItem, ModuleSpec, RunPolicy } from '../../../src/core/cell/spec/types.ts';
 import type { RunNumber } from '../../../src/core/lib/ids.ts';
 import { AGING_STEP_MS } from '../../../src/core/plan/levels.ts';
 import { Planner } from '../../../src/core/plan/planner.ts';

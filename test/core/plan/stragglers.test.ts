@@ -1,7 +1,7 @@
 /** Second copies: of what, when, where, and when not. */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
-import type { ClaimItem } from '../../../src/core/cell/types.ts';
+import type { ClaimItem } from '../../../src/core/cell/spec/types.ts';
 import { Foresight } from '../../../src/core/plan/foresight.ts';
 import { Planner } from '../../../src/core/plan/planner.ts';
 import { Stragglers } from '../../../src/core/plan/stragglers.ts';

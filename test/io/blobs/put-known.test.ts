@@ -6,7 +6,7 @@ import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import test, { type TestContext } from 'node:test';
 import type { Cid } from '../../../src/core/lib/ids.ts';
-import { marksOf } from '../../../src/core/cell/files.ts';
+import { marksOf } from '../../../src/core/cell/spec/files.ts';
 import { nameOfBytes } from '../../../src/io/blobs/import-file.ts';
 import { KnownFiles } from '../../../src/io/blobs/known-files.ts';
 import { PACKED_BYTES_MAX } from '../../../src/io/blobs/pack.ts';

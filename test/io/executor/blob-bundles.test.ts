@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
-import type { FilesRef } from '../../../src/core/cell/types.ts';
+import type { FilesRef } from '../../../src/core/cell/spec/types.ts';
 import type { Cid } from '../../../src/core/lib/ids.ts';
 import { wholeFile } from '../../../src/io/blobs/layout.ts';
 import { shelfOf } from '../../../src/io/blobs/shelf.ts';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import test, { type TestContext } from 'node:test';
 import { gunzipSync } from 'node:zlib';
-import type { BlobFile, ModuleFiles, Outcome } from '../../../src/core/cell/types.ts';
+import type { BlobFile, ModuleFiles, Outcome } from '../../../src/core/cell/spec/types.ts';
 import { importFile } from '../../../src/io/blobs/import-file.ts';
 import { shelfOf } from '../../../src/io/blobs/shelf.ts';
 import type { ExecutionInput } from '../../../src/ports/executor.ts';

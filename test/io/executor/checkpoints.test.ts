@@ -4,7 +4,12 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
-import type { BlobFile, FilesRef, ModuleAction, Outcome } from '../../../src/core/cell/types.ts';
+import type {
+  BlobFile,
+  FilesRef,
+  ModuleAction,
+  Outcome,
+} from '../../../src/core/cell/spec/types.ts';
 import { shelfOf } from '../../../src/io/blobs/shelf.ts';
 import { Checkpoints } from '../../../src/io/executor/checkpoints.ts';
 import type { FileShelf } from '../../../src/io/executor/files.ts';

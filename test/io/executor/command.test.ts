@@ -5,7 +5,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
 import { SkeinError } from '../../../src/errors.ts';
-import { plainSuccess } from '../../../src/core/cell/need-ends.ts';
+import { plainSuccess } from '../../../src/core/cell/state/dependency-results.ts';
 import { asScriptFile } from '../../../src/pipeline/shebang.ts';
 import { bench, command, onlyPipesIn, temporaryFolder, until } from './harness.ts';
 

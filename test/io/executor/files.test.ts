@@ -17,7 +17,7 @@ import { setImmediate } from 'node:timers/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
-import type { BlobFile, ModuleFiles, Outcome } from '../../../src/core/cell/types.ts';
+import type { BlobFile, ModuleFiles, Outcome } from '../../../src/core/cell/spec/types.ts';
 import type { FolderBlobStore } from '../../../src/io/blobs/folder-store.ts';
 import { importFile, moveFilesIn } from '../../../src/io/blobs/import-file.ts';
 import { SEAL } from '../../../src/io/blobs/layout.ts';

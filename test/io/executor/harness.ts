@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { createHash } from 'node:crypto';
-import type { ModuleAction, ModuleSpec, Outcome } from '../../../src/core/cell/types.ts';
+import type { ModuleAction, ModuleSpec, Outcome } from '../../../src/core/cell/spec/types.ts';
 import type { RunId } from '../../../src/core/lib/ids.ts';
 import { createExecutor } from '../../../src/io/executor/executor.ts';
 import type { ExecutorInit, ProcessExecutor } from '../../../src/io/executor/executor.ts';

@@ -4,7 +4,7 @@ import { mkdirSync, readdirSync, readFileSync, rmdirSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import test from 'node:test';
-import { plainSuccess } from '../../../src/core/cell/need-ends.ts';
+import { plainSuccess } from '../../../src/core/cell/state/dependency-results.ts';
 import { bench, bundled, lives, temporaryFolder, until } from './harness.ts';
 
 const steps = `

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import test from 'node:test';
 import type { TestContext } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import type { Outcome } from '../../../src/core/cell/types.ts';
+import type { Outcome } from '../../../src/core/cell/spec/types.ts';
 import {
   bench,
   bundled,

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
-import type { RunSpec } from '../../../src/core/cell/types.ts';
+import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
 import { errorCodes, SkeinError, type ErrorCode } from '../../../src/errors.ts';
 import { runListSchema, type RunListJson } from '../../../src/io/http/run-list-views.ts';
 import { runSpecSchema } from '../../../src/io/http/schemas.ts';

@@ -5,8 +5,8 @@ import {
   PART_BYTES_MAX,
   PARTS_PER_SUBMIT_MAX,
   SUBMIT_BYTES_MAX,
-} from '../../../src/core/cell/limits.ts';
-import type { RunSpec } from '../../../src/core/cell/types.ts';
+} from '../../../src/core/cell/spec/limits.ts';
+import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
 import { isSkeinError } from '../../../src/errors.ts';
 import { checkSize } from '../../../src/io/submissions/check-size.ts';
 import { RUN_BYTES_MAX, SUBMIT_PART_BYTES } from '../../../src/protocol/limits.ts';

@@ -1,7 +1,7 @@
 /** Goal: what a thread reads is what the node itself would have read, errors included; what is too much for the thread leaves the node alone. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { RunSpec } from '../../../src/core/cell/types.ts';
+import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
 import { isSkeinError, SkeinError } from '../../../src/errors.ts';
 import { compileTextWith } from '../../../src/io/submissions/compile-text.ts';
 import { parseSubmission, specOfSubmission } from '../../../src/io/submissions/read.ts';

@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import type { TestContext } from 'node:test';
-import type { Json } from '../../../src/core/cell/types.ts';
+import type { Json } from '../../../src/core/cell/spec/types.ts';
 import { compileRun } from '../../../src/pipeline/compile.ts';
 import { evaluateEnv } from '../../../src/pipeline/expressions.ts';
 import { importPipeline } from '../../../src/pipeline/import/foreign.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { CellHost } from '../../../src/runtime/cell-host.ts';
 import { memberId, nodeId } from '../../../src/core/lib/ids.ts';
 import type { Entry } from '../../../src/core/raft/types.ts';
-import type { ModuleSpec } from '../../../src/core/cell/types.ts';
+import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';
 import { encodeCommand } from '../../../src/protocol/command-codec.ts';
 import type { NodeContext } from '../../../src/runtime/context.ts';
 import type { StorageTuning } from '../../../src/runtime/init.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { imageReader } from '../../../sim/disk.ts';
-import { SNAPSHOT_FORMAT } from '../../../src/core/cell/limits.ts';
+import { SNAPSHOT_FORMAT } from '../../../src/core/cell/spec/limits.ts';
 import { nodeId } from '../../../src/core/lib/ids.ts';
 import type { Plain } from '../../../src/core/lib/plain.ts';
 import { isSkeinError } from '../../../src/errors.ts';

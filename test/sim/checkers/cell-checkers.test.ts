@@ -1,14 +1,14 @@
 /** The same for claims, results, requests and states. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { RunRecord } from '../../../src/core/cell/state.ts';
+import type { RunRecord } from '../../../src/core/cell/state/state.ts';
 import type {
   CellEvent,
   Command,
   ModulePhase,
   Outcome,
   Reply,
-} from '../../../src/core/cell/types.ts';
+} from '../../../src/core/cell/spec/types.ts';
 import { fenceOf, nodeId, type RunId } from '../../../src/core/lib/ids.ts';
 import { outputOf, VARIES_VARIABLE } from '../../../sim/behaviour.ts';
 import { ClaimChecker } from '../../../sim/checkers/claims.ts';

@@ -1,9 +1,9 @@
 /** S39 and S40 fire on what is done against a condition, and not on what it says. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { FAILURE } from '../../../src/core/cell/conditions.ts';
-import { UNDER_ALL } from '../../../src/core/cell/limits.ts';
-import type { CellEvent, Command, ModulePhase } from '../../../src/core/cell/types.ts';
+import { FAILURE } from '../../../src/core/cell/state/conditions.ts';
+import { UNDER_ALL } from '../../../src/core/cell/spec/limits.ts';
+import type { CellEvent, Command, ModulePhase } from '../../../src/core/cell/spec/types.ts';
 import type { RunId } from '../../../src/core/lib/ids.ts';
 import type { Applied } from '../../../sim/checkers/checker.ts';
 import { ConditionChecker } from '../../../sim/checkers/conditions.ts';

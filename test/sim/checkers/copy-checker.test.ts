@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import test from 'node:test';
-import type { RunRecord } from '../../../src/core/cell/state.ts';
+import type { RunRecord } from '../../../src/core/cell/state/state.ts';
 import type {
   CellEvent,
   FilesRef,
   ModuleSpec,
   ResultVerdict,
-} from '../../../src/core/cell/types.ts';
+} from '../../../src/core/cell/spec/types.ts';
 import { nodeId, type Cid, type NodeId, type RunId } from '../../../src/core/lib/ids.ts';
 import { cidOf } from '../../../src/protocol/cid.ts';
 import { encodeTree } from '../../../src/protocol/tree-codec.ts';

@@ -1,7 +1,7 @@
 /** Nodes made by hand, to show each checker a violation. */
 import assert from 'node:assert/strict';
-import { LEVEL } from '../../../src/core/cell/level.ts';
-import { createCell, withoutParts, type CellState } from '../../../src/core/cell/state.ts';
+import { LEVEL } from '../../../src/core/cell/spec/level.ts';
+import { createCell, withoutParts, type CellState } from '../../../src/core/cell/state/state.ts';
 import {
   cellId,
   memberId,

@@ -1,8 +1,8 @@
 /** S41: the checker fires when two runs of one group are under way, and not when the second has waited. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { RunRecord } from '../../../src/core/cell/state.ts';
-import type { CellEvent, ModulePhase } from '../../../src/core/cell/types.ts';
+import type { RunRecord } from '../../../src/core/cell/state/state.ts';
+import type { CellEvent, ModulePhase } from '../../../src/core/cell/spec/types.ts';
 import { fenceOf, nodeId, type RunId } from '../../../src/core/lib/ids.ts';
 import { GroupChecker } from '../../../sim/checkers/groups.ts';
 import { Ledger, type ExecutionRecord } from '../../../sim/ledger.ts';

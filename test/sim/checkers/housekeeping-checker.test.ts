@@ -1,8 +1,8 @@
 /** S32 and L11: what a sweep may not remove, and what it has to. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { RunRecord } from '../../../src/core/cell/state.ts';
-import type { FilesRef, RunPhase } from '../../../src/core/cell/types.ts';
+import type { RunRecord } from '../../../src/core/cell/state/state.ts';
+import type { FilesRef, RunPhase } from '../../../src/core/cell/spec/types.ts';
 import { cellId, type RunId } from '../../../src/core/lib/ids.ts';
 import { encodeTree } from '../../../src/protocol/tree-codec.ts';
 import { HousekeepingChecker } from '../../../sim/checkers/housekeeping.ts';

@@ -1,9 +1,9 @@
 /** The same for quorums, leases, stability, timing, reads and limits. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { SESSIONS_MAX } from '../../../src/core/cell/limits.ts';
-import type { SessionRecord } from '../../../src/core/cell/state.ts';
-import type { CellEvent } from '../../../src/core/cell/types.ts';
+import { SESSIONS_MAX } from '../../../src/core/cell/spec/limits.ts';
+import type { SessionRecord } from '../../../src/core/cell/state/state.ts';
+import type { CellEvent } from '../../../src/core/cell/spec/types.ts';
 import { fenceOf, nodeId, type RunId } from '../../../src/core/lib/ids.ts';
 import {
   CATCH_UP_TAIL_FACTOR,

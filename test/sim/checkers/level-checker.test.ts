@@ -1,8 +1,8 @@
 /** Goal: a node of the first release that is sent what it cannot read is noticed, and a level that should not have risen. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { LEVEL } from '../../../src/core/cell/level.ts';
-import type { Command } from '../../../src/core/cell/types.ts';
+import { LEVEL } from '../../../src/core/cell/spec/level.ts';
+import type { Command } from '../../../src/core/cell/spec/types.ts';
 import { encodeCommand } from '../../../src/protocol/command-codec.ts';
 import { encodeRaft } from '../../../src/protocol/raft-codec.ts';
 import { encodeSpec } from '../../../src/protocol/spec-codec.ts';

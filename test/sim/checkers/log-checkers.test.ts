@@ -1,7 +1,7 @@
 /** Each checker of elections, logs, disks and members fires on a violation made by hand, and is silent on the same story done right. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { createCell, withoutParts } from '../../../src/core/cell/state.ts';
+import { createCell, withoutParts } from '../../../src/core/cell/state/state.ts';
 import { cellId } from '../../../src/core/lib/ids.ts';
 import type { Entry, RaftMessage } from '../../../src/core/raft/types.ts';
 import { ElectionChecker } from '../../../sim/checkers/election.ts';

@@ -1,14 +1,14 @@
 /** Limits, pauses, max-parallel and barriers: each checker fires on a violation made by hand, and not on the same done right. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { RunRecord } from '../../../src/core/cell/state.ts';
+import type { RunRecord } from '../../../src/core/cell/state/state.ts';
 import type {
   CellEvent,
   Limit,
   ModulePhase,
   ModuleSpec,
   RunPolicy,
-} from '../../../src/core/cell/types.ts';
+} from '../../../src/core/cell/spec/types.ts';
 import { fenceOf, nodeId, type RunId } from '../../../src/core/lib/ids.ts';
 import { PolicyChecker } from '../../../sim/checkers/policies.ts';
 import { Ledger, type ExecutionRecord } from '../../../sim/ledger.ts';

@@ -1,7 +1,7 @@
 /** S23 on a simulated cluster: what its clients did, that it is checked, and that a node which answers with the past is found. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { isRunFinal } from '../../../src/core/cell/state.ts';
+import { isRunFinal } from '../../../src/core/cell/state/state.ts';
 import type { Cluster } from '../../../sim/cluster.ts';
 import { checkHistory } from '../../../sim/history/check-history.ts';
 import {

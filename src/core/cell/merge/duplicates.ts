@@ -3,13 +3,13 @@
  * got further continues, and the other one is cancelled (PROTOCOL §7).
  */
 import { mutant } from '../../lib/mutants.ts';
-import { cancelledFor, hasEffects } from '../accessors.ts';
-import { cancelRun } from '../finish.ts';
-import { mergeRunPauses } from '../pause.ts';
-import { answeredRun, rememberRunOf } from '../requests.ts';
-import { isRunFinal, type CellState, type RunRecord } from '../state.ts';
-import { hasGivenWay, TWIN_REASON } from '../twins.ts';
-import type { CellEvent } from '../types.ts';
+import { cancelledFor, hasEffects } from '../state/accessors.ts';
+import { cancelRun } from '../rules/finish.ts';
+import { mergeRunPauses } from '../rules/pause.ts';
+import { answeredRun, rememberRunOf } from '../state/requests.ts';
+import { isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
+import { hasGivenWay, TWIN_REASON } from '../rules/duplicate-runs.ts';
+import type { CellEvent } from '../spec/types.ts';
 
 /** A run of a lower rank gives way to its duplicate. A user's cancel applies to both. */
 const ranks = {

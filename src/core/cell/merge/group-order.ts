@@ -4,13 +4,13 @@
  * cancelled, because it would overwrite newer work.
  */
 import { mutant } from '../../lib/mutants.ts';
-import { cancelledFor, hasEffects } from '../accessors.ts';
-import { cancelRun } from '../finish.ts';
-import { groupKeyOf, sortGroup } from '../groups.ts';
-import { homeOf } from '../kin.ts';
-import { editRun } from '../mutate.ts';
-import { countOf, isRunFinal, type CellState, type RunRecord } from '../state.ts';
-import type { CellEvent } from '../types.ts';
+import { cancelledFor, hasEffects } from '../state/accessors.ts';
+import { cancelRun } from '../rules/finish.ts';
+import { groupKeyOf, sortGroup } from '../rules/groups.ts';
+import { homeOf } from '../state/lineage.ts';
+import { editRun } from '../state/mutate.ts';
+import { countOf, isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
+import type { CellEvent } from '../spec/types.ts';
 
 /** Moves an imported run from the end of its group to its place. A run in progress here keeps its turn. */
 export function placeInGroup(state: CellState, run: RunRecord, events: CellEvent[]): void {

@@ -2,18 +2,18 @@
  * The rules by which cells below `TABLES_LEVEL` merge runs. Logs of released versions must replay to the same state, so
  * these rules never change. `runs.ts` has the current ones.
  */
-import { cancelledFor } from '../accessors.ts';
-import { raiseFences } from '../fences.ts';
-import { cancelRun, maybeEndRun } from '../finish.ts';
-import { setHomes, type Home } from '../kin.ts';
-import { runPause } from '../pause.ts';
-import { answeredRun, rememberRunOf } from '../requests.ts';
-import { insertRun } from '../restore.ts';
-import { dropRecord } from '../retention.ts';
-import { isRunFinal, type CellState, type Pause, type RunRecord } from '../state.ts';
-import { hasGivenWay, isPreferred, TWIN_REASON } from '../twins.ts';
-import type { CellEvent } from '../types.ts';
-import { pairs, sayOneTwice, takeResults } from '../unite.ts';
+import { cancelledFor } from '../state/accessors.ts';
+import { raiseFences } from './fences.ts';
+import { cancelRun, maybeEndRun } from '../rules/finish.ts';
+import { setHomes, type Home } from '../state/lineage.ts';
+import { runPause } from '../rules/pause.ts';
+import { answeredRun, rememberRunOf } from '../state/requests.ts';
+import { insertRun } from '../snapshot/restore.ts';
+import { dropRecord } from '../rules/retention.ts';
+import { isRunFinal, type CellState, type Pause, type RunRecord } from '../state/state.ts';
+import { hasGivenWay, isPreferred, TWIN_REASON } from '../rules/duplicate-runs.ts';
+import type { CellEvent } from '../spec/types.ts';
+import { pairs, sayOneTwice, takeResults } from './shared-run.ts';
 import { announceLiveRun } from './runs.ts';
 
 export function importLegacyRun(

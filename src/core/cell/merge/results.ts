@@ -5,9 +5,9 @@
  */
 import type { Fence, NodeId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { specOf } from '../accessors.ts';
-import { countUnmet } from '../conditions.ts';
-import { appendItems, expansionOf, forgetGathered, itemsOf } from '../foreach.ts';
+import { specOf } from '../state/accessors.ts';
+import { countUnmet } from '../state/conditions.ts';
+import { appendItems, expansionOf, forgetGathered, itemsOf } from '../rules/foreach.ts';
 import {
   editModule,
   editRun,
@@ -17,8 +17,8 @@ import {
   setOutcome,
   setPhase,
   type Writable,
-} from '../mutate.ts';
-import { executionsOf, pastIncluding } from '../past.ts';
+} from '../state/mutate.ts';
+import { executionsOf, pastIncluding } from '../state/execution-history.ts';
 import {
   isFinal,
   phaseOrdinal,
@@ -26,9 +26,9 @@ import {
   type ForeignResult,
   type ModuleRecord,
   type RunRecord,
-} from '../state.ts';
-import { valuesBytes } from '../summary.ts';
-import type { Outcome } from '../types.ts';
+} from '../state/state.ts';
+import { valuesBytes } from '../state/summary.ts';
+import type { Outcome } from '../spec/types.ts';
 
 /** The code of a successful execution in the history of a module that has another result. */
 const SUPERSEDED = 'RESULT_SUPERSEDED';

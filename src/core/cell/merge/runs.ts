@@ -2,25 +2,25 @@
  * Merges one run of another cell into this one (PROTOCOL §7). Merging the same run twice changes
  * nothing the second time. Cells below `TABLES_LEVEL` follow the rules in `legacy-runs.ts` instead.
  */
-import { cancelledFor } from '../accessors.ts';
-import { forgetResultsOf } from '../cache.ts';
-import { awaitCarrier, isUnderWay } from '../carried-claims.ts';
-import { raiseFences } from '../fences.ts';
-import { cancelRun, maybeEndRun, moduleEvent } from '../finish.ts';
-import { producersOf } from '../foreach.ts';
-import { lastTurn } from '../groups.ts';
-import { setHomes, type Home } from '../kin.ts';
-import { editModule, editRun } from '../mutate.ts';
-import { topologicalOrder } from '../needs.ts';
-import { mergeRunPauses } from '../pause.ts';
-import { answeredRun, rememberRunOf } from '../requests.ts';
-import { insertRun } from '../restore.ts';
-import { dropRecord } from '../retention.ts';
-import { dropSource } from '../sources.ts';
-import { isFinal, isRunFinal, type CellState, type RunRecord } from '../state.ts';
-import { hasGivenWay, isPreferred } from '../twins.ts';
-import type { CellEvent } from '../types.ts';
-import { pairs, sameResults, sayOneTwice, takeResults } from '../unite.ts';
+import { cancelledFor } from '../state/accessors.ts';
+import { forgetResultsOf } from '../rules/cache.ts';
+import { awaitCarrier, isUnderWay } from '../rules/carried-claims.ts';
+import { raiseFences } from './fences.ts';
+import { cancelRun, maybeEndRun, moduleEvent } from '../rules/finish.ts';
+import { producersOf } from '../rules/foreach.ts';
+import { lastTurn } from '../rules/groups.ts';
+import { setHomes, type Home } from '../state/lineage.ts';
+import { editModule, editRun } from '../state/mutate.ts';
+import { topologicalOrder } from '../spec/needs.ts';
+import { mergeRunPauses } from '../rules/pause.ts';
+import { answeredRun, rememberRunOf } from '../state/requests.ts';
+import { insertRun } from '../snapshot/restore.ts';
+import { dropRecord } from '../rules/retention.ts';
+import { dropSource } from '../state/stored-specs.ts';
+import { isFinal, isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
+import { hasGivenWay, isPreferred } from '../rules/duplicate-runs.ts';
+import type { CellEvent } from '../spec/types.ts';
+import { pairs, sameResults, sayOneTwice, takeResults } from './shared-run.ts';
 import { passOnCancel, settleDuplicates } from './duplicates.ts';
 import { cancelOvertaken, placeInGroup } from './group-order.ts';
 import { keepHistory, keepResult, resultOf } from './results.ts';

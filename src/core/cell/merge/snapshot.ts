@@ -1,11 +1,11 @@
 /** The encoded form of the fields of a live run that exist for merges and upgrades. */
 import type { NodeId, RunId } from '../../lib/ids.ts';
 import { damaged, PlainReader, type Plain } from '../../lib/plain.ts';
-import { FOREACH_ITEMS_MAX } from '../limits.ts';
-import type { Writable } from '../mutate.ts';
-import { outcomePlain, readOutcome } from '../outcome-plain.ts';
-import { textsOf } from '../record-plain.ts';
-import type { ForeignResult, RunRecord } from '../state.ts';
+import { FOREACH_ITEMS_MAX } from '../spec/limits.ts';
+import type { Writable } from '../state/mutate.ts';
+import { outcomePlain, readOutcome } from '../spec/outcome-encoding.ts';
+import { textsOf } from '../spec/record-encoding.ts';
+import type { ForeignResult, RunRecord } from '../state/state.ts';
 import { readTable, tablePlain } from '../tables/snapshot.ts';
 import { resultKey } from './results.ts';
 

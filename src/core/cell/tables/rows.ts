@@ -9,12 +9,12 @@ import {
 } from '../../../records/tables.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { TABLES_LEVEL } from '../level.ts';
-import { NAME_LENGTH_MAX } from '../limits.ts';
-import { lowerAllMemory } from '../raised-memory.ts';
-import { ok, refuse, type Applied } from '../reply.ts';
-import type { CellState, Pause } from '../state.ts';
-import type { CellEvent, Command, Reply } from '../types.ts';
+import { TABLES_LEVEL } from '../spec/level.ts';
+import { NAME_LENGTH_MAX } from '../spec/limits.ts';
+import { lowerAllMemory } from '../state/raised-memory.ts';
+import { ok, refuse, type Applied } from '../spec/reply.ts';
+import type { CellState, Pause } from '../state/state.ts';
+import type { CellEvent, Command, Reply } from '../spec/types.ts';
 import { mergeTable } from './merge.ts';
 import type { Tables } from './snapshot.ts';
 import { createRow, deleteRows, editRow, isEmpty, type Table } from './table.ts';

@@ -3,7 +3,7 @@
  * deletion leaves that id behind as a tombstone. `merge.ts` combines two copies of a table.
  */
 import { Hasher } from '../../lib/hash.ts';
-import { ROW_HISTORY_MAX, TOMBSTONES_MAX } from '../limits.ts';
+import { ROW_HISTORY_MAX, TOMBSTONES_MAX } from '../spec/limits.ts';
 
 /** The value of a row after one write. */
 export interface Version {

@@ -3,8 +3,8 @@ import { isSkeinError } from '../../../errors.ts';
 import type { Infer } from '../../../records/shape.ts';
 import { tableNames, tables, type TableName } from '../../../records/tables.ts';
 import { PlainReader, type Plain } from '../../lib/plain.ts';
-import { fitOf } from '../record-check.ts';
-import { plainOf, type RecordPlain } from '../record-plain.ts';
+import { fitOf } from '../spec/record-check.ts';
+import { plainOf, type RecordPlain } from '../spec/record-encoding.ts';
 
 export type ValueOf<Name extends TableName> = Infer<(typeof tables)[Name]['value']>;
 

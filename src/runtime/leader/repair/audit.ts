@@ -2,10 +2,10 @@
  * Finds out how many copies retained blobs have by asking the nodes. The log cannot tell: it records
  * no holders of logs and submitted files, and never learns of an eviction or an emptied disk.
  */
-import { isRecorded, itemOf } from '../../../core/cell/copies.ts';
-import { blobsOfOutcome } from '../../../core/cell/files.ts';
-import { isRunFinal, type CellState, type RunRecord } from '../../../core/cell/state.ts';
-import type { HolderItem, Outcome } from '../../../core/cell/types.ts';
+import { isRecorded, itemOf } from '../../../core/cell/state/copies.ts';
+import { blobsOfOutcome } from '../../../core/cell/spec/files.ts';
+import { isRunFinal, type CellState, type RunRecord } from '../../../core/cell/state/state.ts';
+import type { HolderItem, Outcome } from '../../../core/cell/spec/types.ts';
 import type { NodeId } from '../../../core/lib/ids.ts';
 import { INVENTORY_BLOBS_MAX } from '../../../protocol/limits.ts';
 import {

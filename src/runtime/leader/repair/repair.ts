@@ -3,8 +3,8 @@
  * This class decides when to audit and when to copy. An audit fills the shortfall, and a copy round
  * empties it. Nothing of this is in the log: a new leader begins with an audit of all runs.
  */
-import { isRunFinal, type RunRecord } from '../../../core/cell/state.ts';
-import type { CellEvent, Command, HolderItem } from '../../../core/cell/types.ts';
+import { isRunFinal, type RunRecord } from '../../../core/cell/state/state.ts';
+import type { CellEvent, Command, HolderItem } from '../../../core/cell/spec/types.ts';
 import type { NodeId, RunNumber } from '../../../core/lib/ids.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
 import { INVENTORY_LEVEL } from '../../../protocol/blob-codec.ts';

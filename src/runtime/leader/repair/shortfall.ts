@@ -1,5 +1,5 @@
 /** The retained blobs that have fewer than two reachable copies, with their totals. */
-import type { BlobRef } from '../../../core/cell/files.ts';
+import type { BlobRef } from '../../../core/cell/spec/files.ts';
 import type { NodeId, RunNumber } from '../../../core/lib/ids.ts';
 import { keyOf } from '../../blobs/inventory-requests.ts';
 

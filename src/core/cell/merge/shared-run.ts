@@ -1,0 +1,233 @@
+/**
+ * One run that two cells have gone on with. What one has finished is finished, if it was made of the same: then its result is
+ * as good as one that comes late from a node that was cut off.
+ */
+import { jsonText } from '../../lib/json-text.ts';
+import type { NodeId } from '../../lib/ids.ts';
+import { mutant } from '../../lib/mutants.ts';
+import { liveFences, specOf } from '../state/accessors.ts';
+import { giveKey } from '../rules/cache.ts';
+import { awaitCarrier, isUnderWay } from '../rules/carried-claims.ts';
+import { keepHolders } from '../state/copies.ts';
+import { endModule, expandAs, failList, moduleEvent } from '../rules/finish.ts';
+import { valuesBytes } from '../state/summary.ts';
+import { itemsOf, producersOf } from '../rules/foreach.ts';
+import { TABLES_LEVEL } from '../spec/level.ts';
+import { dropClaim, editModule, keepPast, setOutcome } from '../state/mutate.ts';
+import { topologicalOrder } from '../spec/needs.ts';
+import {
+  isFinal,
+  isRunFinal,
+  type CellState,
+  type ModuleRecord,
+  type RunRecord,
+} from '../state/state.ts';
+import type { CellEvent } from '../spec/types.ts';
+
+export function takeResults(
+  state: CellState,
+  own: RunRecord,
+  other: RunRecord,
+  events: CellEvent[],
+): void {
+  const order = own.waves === null ? topologicalOrder(own.spec.modules) : own.waves.list;
+  const same = new Map<number, boolean>();
+  const isSame = (template: number): boolean => {
+    const known = same.get(template);
+    if (known !== undefined) return known;
+    const answer = sameResults(state, own, other, template);
+    same.set(template, answer);
+    return answer;
+  };
+  const settled = mutant(state.hooks, 'effects-not-taken')
+    ? new Set<number>()
+    : settledThere(own, other, order);
+  for (const template of order) {
+    if (isRunFinal(own.phase)) return;
+    const isSettled = settled.has(template);
+    if (!isSettled && !own.spec.modules[template]!.needs.every(isSame)) continue;
+    if (isSettled && mustRunOwnItems(state, own.modules[template]!, other)) continue;
+    if (isSettled) takeItems(state, own.modules[template]!, other, events);
+    for (const [module, theirs] of pairs(own, other, template)) {
+      if (isFinal(module.phase)) sayOneTwice(state, module, theirs);
+      else if (isUnderWay(theirs)) takeClaim(state, module, theirs, events);
+      else take(state, module, theirs, isSettled, events);
+    }
+    same.delete(template);
+  }
+}
+
+/** A module with `foreach` gets the items that it had there, though its list is not known here yet. */
+function takeItems(
+  state: CellState,
+  template: ModuleRecord,
+  other: RunRecord,
+  events: CellEvent[],
+): void {
+  const theirs = other.expansions.get(template.index);
+  if (theirs === undefined || theirs.count === 0 || isFinal(template.phase)) return;
+  const ours = template.run.expansions.get(template.index);
+  if (ours === undefined) {
+    const skipped = itemsOf(other, theirs).map(({ phase }) => phase === 'skipped');
+    expandAs(state, template, skipped, events);
+  } else if (ours.count !== theirs.count && specOf(template).effectful) {
+    const message = `its list has ${ours.count} items, and had ${theirs.count} where the cluster was in two parts; some of those were executed`;
+    failList(state, template, message, events);
+  } else if (specOf(template).effectful && hasOtherList(state, template, other)) {
+    const message =
+      'the two sides of a partition computed different lists, and items of the other list were executed';
+    failList(state, template, message, events);
+  }
+}
+
+/** Results for another list must not fill in for these items, unless they are effectful and cannot be repeated. */
+function mustRunOwnItems(state: CellState, template: ModuleRecord, other: RunRecord): boolean {
+  const isExpanded = template.run.expansions.has(template.index);
+  return isExpanded && !specOf(template).effectful && hasOtherList(state, template, other);
+}
+
+/** Whether the two sides iterate over lists that differ, or that can no longer be compared. */
+function hasOtherList(state: CellState, template: ModuleRecord, other: RunRecord): boolean {
+  const source = specOf(template).foreach?.source;
+  if (state.level < TABLES_LEVEL || source === undefined || !('module' in source)) return false;
+  const listText = ({ outcome }: ModuleRecord): string =>
+    jsonText(
+      JSON.parse(JSON.stringify([outcome?.values[source.output], outcome?.files?.[source.output]])),
+    );
+  for (const [ours, theirs] of pairs(template.run, other, source.module)) {
+    if (ours.acceptedFence === theirs.acceptedFence) continue;
+    if (theirs.outcome?.valuesCut === true || listText(ours) !== listText(theirs)) return true;
+  }
+  return false;
+}
+
+/**
+ * Effectful modules that have begun there and not ended here, and all that they need: they are not executed again, whatever they were
+ * made of.
+ */
+function settledThere(
+  own: RunRecord,
+  other: RunRecord,
+  order: ArrayLike<number>,
+): ReadonlySet<number> {
+  const settled = new Set<number>();
+  const { modules } = own.spec;
+  for (let at = order.length - 1; at >= 0; at--) {
+    const template = order[at]!;
+    const isOpen = modules[template]!.effectful && !isFinal(own.modules[template]!.phase);
+    if (isOpen && producersOf(other, template).some(hasBegun)) settled.add(template);
+    if (settled.has(template)) for (const need of modules[template]!.needs) settled.add(need);
+  }
+  return settled;
+}
+
+function hasBegun(module: ModuleRecord): boolean {
+  return hasEnded(module) || isUnderWay(module);
+}
+
+function hasEnded({ phase }: ModuleRecord): boolean {
+  return phase === 'succeeded' || phase === 'failed';
+}
+
+/** A module on both sides, or the items of one. */
+export function* pairs(
+  own: RunRecord,
+  other: RunRecord,
+  template: number,
+): Generator<readonly [ModuleRecord, ModuleRecord]> {
+  const ours = own.expansions.get(template);
+  const theirs = other.expansions.get(template);
+  // One with `foreach` and no items was not executed.
+  if (
+    ours === undefined &&
+    theirs === undefined &&
+    own.spec.modules[template]!.foreach === undefined
+  )
+    yield [own.modules[template]!, other.modules[template]!];
+  if (ours === undefined || theirs === undefined || ours.count !== theirs.count) return;
+  for (let item = 0; item < ours.count; item++)
+    yield [own.modules[ours.first + item]!, other.modules[theirs.first + item]!];
+}
+
+export function sameResults(
+  state: CellState,
+  own: RunRecord,
+  other: RunRecord,
+  template: number,
+): boolean {
+  const ours = own.modules[template]!;
+  const theirs = other.modules[template]!;
+  if (!isFinal(ours.phase) || ours.phase !== theirs.phase) return false;
+  const sameLength = own.expansions.get(template)?.count === other.expansions.get(template)?.count;
+  if (state.level >= TABLES_LEVEL && !sameLength) return false;
+  for (const [one, another] of pairs(own, other, template))
+    if (one.phase !== another.phase || resultText(one) !== resultText(another)) return false;
+  return true;
+}
+
+function resultText({ outcome }: ModuleRecord): string {
+  return outcome === null || outcome.valuesCut === true
+    ? ''
+    : jsonText([outcome.values, JSON.parse(JSON.stringify(outcome.files ?? null))]);
+}
+
+function take(
+  state: CellState,
+  module: ModuleRecord,
+  theirs: ModuleRecord,
+  isSettled: boolean,
+  events: CellEvent[],
+): void {
+  const { outcome } = theirs;
+  const isWhole = outcome !== null && outcome.valuesCut !== true;
+  if (isSettled ? !hasEnded(theirs) : theirs.phase !== 'succeeded' || !isWhole) return;
+  for (const fence of liveFences(module)) {
+    const session = dropClaim(state, module, fence, false);
+    keepPast(state, module, fence, 'stopped');
+    const { run, index } = module;
+    events.push({
+      type: 'claimEnded',
+      run: run.number,
+      module: index,
+      fence,
+      session,
+      why: 'superseded',
+    });
+  }
+  if (outcome !== null) setOutcome(state, module, outcome, valuesBytes(outcome));
+  if (outcome?.files !== undefined) keepHolders(state, module, theirs.holders);
+  const writable = editModule(state, module);
+  writable.acceptedFence = theirs.acceptedFence;
+  writable.nodeId = theirs.nodeId;
+  writable.startedAt = theirs.startedAt;
+  if (theirs.cacheKey !== '' && theirs.phase === 'succeeded' && !state.cache.has(theirs.cacheKey))
+    giveKey(state, module, theirs.cacheKey);
+  const note = theirs.phase === 'failed' ? theirs.note : specOf(module).effectful ? '' : elsewhere;
+  endModule(state, module, theirs.phase, note, events);
+}
+
+/** Its node may bring the execution along (`carried-claims.ts`), unless this cell has given the module to anybody since. */
+function takeClaim(
+  state: CellState,
+  module: ModuleRecord,
+  theirs: ModuleRecord,
+  events: CellEvent[],
+): void {
+  const { fence, nodeId, startedAt, attempt, generation } = theirs;
+  if (module.session !== 0 || module.fence > fence || module.generation !== generation) return;
+  if (module.countedFence === fence) return;
+  Object.assign(editModule(state, module), { fence, nodeId, startedAt, attempt });
+  awaitCarrier(state, module);
+  events.push(moduleEvent(state, module));
+}
+
+const elsewhere = 'executed while the cluster was in two parts';
+
+/** Both did the work: the first result that was recorded here counts. */
+export function sayOneTwice(state: CellState, module: ModuleRecord, theirs: ModuleRecord): void {
+  if (module.phase !== 'succeeded' || theirs.phase !== 'succeeded') return;
+  if (theirs.nodeId === module.nodeId && theirs.acceptedFence === module.acceptedFence) return;
+  if (theirs.reusedFrom !== 0 || module.reusedFrom !== 0) return;
+  const name = state.nodeNames.get(theirs.nodeId as NodeId) ?? theirs.nodeId.slice(-8);
+  editModule(state, module).note = `executed twice, also on ${name}: the cluster was in two parts`;
+}

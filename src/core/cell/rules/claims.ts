@@ -1,0 +1,208 @@
+/** ClaimBatch and Release: who executes what (PROTOCOL §6). */
+import { unreachable } from '../../lib/assert.ts';
+import { CLAIMS_PER_BATCH_MAX, type Fence, type LogIndex } from '../../lib/ids.ts';
+import { mutant } from '../../lib/mutants.ts';
+import { openNeeds, specOf } from '../state/accessors.ts';
+import { admissionProblem } from '../state/admission.ts';
+import { declineClaim, failAttempt, loseClaim, returnClaim } from './attempts.ts';
+import { moduleEvent } from './finish.ts';
+import { endOneOfTwo, isOneOfTwo } from './hedges.ts';
+import { fenceAt } from '../state/lineage.ts';
+import { ITEMS_PER_ENTRY_MAX } from '../spec/limits.ts';
+import { dropClaim, editModule, editRun, keepPast, setClaim } from '../state/mutate.ts';
+import { nodeProblem } from '../state/node-capacity.ts';
+import { ownFailure } from '../spec/outcome.ts';
+import { keepsTimes, readyAt } from '../state/execution-history.ts';
+import { isExclusive } from '../spec/policy.ts';
+import { refuse, type Applied } from '../spec/reply.ts';
+import { takeCached } from './reuse.ts';
+import { endingIsOver } from '../state/permits.ts';
+import { moduleAt, type CellState, type ModuleRecord, type SessionRecord } from '../state/state.ts';
+import type { CellEvent, ClaimItem, Command, ModuleSpec, ReleaseReason } from '../spec/types.ts';
+
+/** Why a module cannot be claimed by this session now, or '' if it can. The reducer and the planner share this rule. */
+export function claimProblem(
+  state: CellState,
+  module: ModuleRecord | undefined,
+  session: SessionRecord | undefined,
+): string {
+  if (module === undefined) return 'unknown module';
+  if (session === undefined) return 'unknown session';
+  if (module.phase !== 'ready') return `the module is ${module.phase}`;
+  if (openNeeds(module) !== 0 && !mutant(state.hooks, 'claim-before-needs'))
+    return 'needs are not done';
+  if (module.notBefore > state.now) return 'waits for its retry';
+  const admission = admissionProblem(state, module);
+  return admission === '' ? nodeProblem(state, module.requirement, session) : admission;
+}
+
+/** What the event of a hedged module says when one of its two executions is released. */
+const releaseNotes: Readonly<Record<ReleaseReason, string>> = {
+  declined: 'the node had no room for it',
+  released: 'the node handed it back',
+  lost: 'lost contact with its node',
+  timeout: 'no result after its timeout',
+};
+
+/** Grants each claim that `claimProblem` has nothing against, under a fence of its own. A refused claim gets the fence 0. */
+export function claimBatch(
+  state: CellState,
+  index: LogIndex,
+  claims: readonly ClaimItem[],
+): Applied {
+  if (claims.length > CLAIMS_PER_BATCH_MAX)
+    return {
+      reply: refuse('LIMIT_EXCEEDED', `more than ${CLAIMS_PER_BATCH_MAX} claims in one batch`),
+      events: [],
+    };
+  const events: CellEvent[] = [];
+  const fences: Fence[] = [];
+  for (let position = 0; position < claims.length; position++) {
+    const item = claims[position]!;
+    const module = moduleAt(state, item.run, item.module);
+    const session = state.sessions.get(item.session);
+    if (claimProblem(state, module, session) !== '') {
+      fences.push(0);
+      continue;
+    }
+    if (takeCached(state, module!, session!, events)) {
+      fences.push(0);
+      continue;
+    }
+    const fence = fenceAt(state, index, position);
+    grant(state, module!, session!, fence, events);
+    fences.push(fence);
+  }
+  return { reply: { type: 'claims', fences }, events };
+}
+
+function grant(
+  state: CellState,
+  module: ModuleRecord,
+  session: SessionRecord,
+  fence: Fence,
+  events: CellEvent[],
+): void {
+  setClaim(state, module, session, fence, '');
+  const writable = editModule(state, module);
+  writable.attempt = module.failures + 1;
+  writable.startedAt = state.now;
+  if (keepsTimes(state)) writable.readyAt = Math.max(readyAt(module), module.notBefore);
+  writable.hedged = false;
+  writable.notBefore = 0;
+  if (module.run.phase === 'queued') {
+    const run = editRun(state, module.run);
+    run.phase = 'running';
+    run.startedAt = state.now;
+  }
+  events.push(moduleEvent(state, module));
+}
+
+export function release(state: CellState, command: Extract<Command, { type: 'release' }>): Applied {
+  const { claims, reason } = command;
+  if (claims.length > ITEMS_PER_ENTRY_MAX)
+    return {
+      reply: refuse('LIMIT_EXCEEDED', `more than ${ITEMS_PER_ENTRY_MAX} claims in one release`),
+      events: [],
+    };
+  const events: CellEvent[] = [];
+  for (const claim of claims) {
+    const { run, module, fence } = claim;
+    if (reason === 'declined' || reason === 'released') endingIsOver(state, claim, events);
+    const record = moduleAt(state, run, module);
+    if (record === undefined || record.session === 0) continue;
+    if (isOneOfTwo(record, fence)) releaseOneOfTwo(state, record, fence, reason, events);
+    else if (record.fence === fence) releaseOne(state, record, reason, events);
+  }
+  return { reply: { type: 'ok' }, events };
+}
+
+/** Releases one execution of two. Whatever became of it, the other one is the execution of the module now. */
+function releaseOneOfTwo(
+  state: CellState,
+  module: ModuleRecord,
+  fence: Fence,
+  reason: ReleaseReason,
+  events: CellEvent[],
+): void {
+  const session = fence === module.fence ? module.session : module.hedge!.session;
+  endOneOfTwo(
+    state,
+    module,
+    fence,
+    reason === 'lost' || reason === 'timeout',
+    releaseNotes[reason],
+    events,
+  );
+  if (reason !== 'timeout') keepPast(state, module, fence, reason === 'lost' ? 'lost' : 'returned');
+  if (reason === 'released' || reason === 'timeout')
+    events.push({
+      type: 'claimEnded',
+      run: module.run.number,
+      module: module.index,
+      fence,
+      session,
+      why: reason,
+    });
+}
+
+/**
+ * Whether others may execute a module as soon as contact with its node is lost. An exclusive one may still be executed
+ * behind a dead socket; only the end of its session proves that it stopped.
+ */
+export function isFreeWhenLost(state: CellState, spec: ModuleSpec): boolean {
+  return (
+    !isExclusive(spec) ||
+    mutant(state.hooks, spec.effectful ? 'effectful-released-early' : 'limit-released-early') ===
+      true
+  );
+}
+
+function releaseOne(
+  state: CellState,
+  module: ModuleRecord,
+  reason: ReleaseReason,
+  events: CellEvent[],
+): void {
+  const spec = specOf(module);
+  if (reason === 'lost' && !isFreeWhenLost(state, spec)) return;
+  const { fence } = module;
+  const session = dropClaim(state, module, fence, reason !== 'timeout');
+  switch (reason) {
+    case 'declined':
+      return declineClaim(state, module, events);
+    case 'released':
+      events.push({
+        type: 'claimEnded',
+        run: module.run.number,
+        module: module.index,
+        fence,
+        session,
+        why: 'released',
+      });
+      return returnClaim(state, module, 'the node handed it back', events);
+    case 'lost':
+      return loseClaim(state, module, 'lost contact with its node', events);
+    case 'timeout':
+      events.push({
+        type: 'claimEnded',
+        run: module.run.number,
+        module: module.index,
+        fence,
+        session,
+        why: 'timeout',
+      });
+      // Nobody has seen an effectful execution stop, so there must not be a second one.
+      return failAttempt(
+        state,
+        module,
+        fence,
+        ownFailure('MODULE_TIMEOUT', `no result after its timeout of ${spec.timeoutMs} ms`),
+        0,
+        spec.effectful,
+        events,
+      );
+    default:
+      return unreachable(reason);
+  }
+}

@@ -1,0 +1,54 @@
+/**
+ * Answers to open conditions. The leader evaluates them, since their language is a package that changes with versions, and
+ * since text is compared as the system of a node does it; all members take the answer from the log.
+ */
+import { begin, endModule, maybeEndRun, releaseBehind } from './finish.ts';
+import { inputsHashOfModule } from '../state/inputs.ts';
+import { FOREACH_ITEMS_MAX, ITEMS_PER_ENTRY_MAX, UNDER_ALL } from '../spec/limits.ts';
+import { editRun, setOutcome } from '../state/mutate.ts';
+import { ownFailure } from '../spec/outcome.ts';
+import { ok, refuse, type Applied } from '../spec/reply.ts';
+import { moduleAt, type CellState, type ModuleRecord } from '../state/state.ts';
+import type { CellEvent, Command, Decision } from '../spec/types.ts';
+import { isAsked } from '../state/waves.ts';
+
+export function decide(state: CellState, { items }: Extract<Command, { type: 'decide' }>): Applied {
+  if (items.length > ITEMS_PER_ENTRY_MAX)
+    return {
+      reply: refuse('LIMIT_EXCEEDED', `more than ${ITEMS_PER_ENTRY_MAX} conditions in one entry`),
+      events: [],
+    };
+  const events: CellEvent[] = [];
+  for (const item of items) {
+    const module = moduleAt(state, item.run, item.module);
+    // What it needs was made again since, and is something else: then it is asked once more.
+    if (
+      module === undefined ||
+      !isAsked(module) ||
+      item.inputsHash !== inputsHashOfModule(state, module)
+    )
+      continue;
+    answer(state, module, item, events);
+    maybeEndRun(state, module.run, events);
+  }
+  return { reply: ok, events };
+}
+
+function answer(
+  state: CellState,
+  module: ModuleRecord,
+  { under, items, problem }: Decision,
+  events: CellEvent[],
+): void {
+  const { run, index } = module;
+  const isSound = Number.isInteger(under) && under >= 0 && under <= UNDER_ALL;
+  if (problem !== '' || !isSound || items.length > FOREACH_ITEMS_MAX) {
+    const message = problem === '' ? 'nobody can read the answer' : problem;
+    setOutcome(state, module, ownFailure('MODULE_CONDITION', message), 0);
+    return endModule(state, module, 'failed', message, events);
+  }
+  editRun(state, run);
+  run.flow!.answers.set(index, under);
+  if (begin(state, module, events, items.length > 0 ? items : undefined))
+    releaseBehind(state, module, events);
+}

@@ -1,0 +1,43 @@
+/**
+ * Converts state from before `TABLES_LEVEL`, when a cell reaches that level or imports from a cell
+ * below it. Row ids are derived from the old state, so cells that migrate separately agree on them.
+ */
+import { PAUSE_KEY } from '../../../records/tables.ts';
+import type { NodeId } from '../../lib/ids.ts';
+import { TABLES_LEVEL } from '../spec/level.ts';
+import { editRun, type Writable } from '../state/mutate.ts';
+import { isRunFinal, type CellState, type Pause, type RunRecord } from '../state/state.ts';
+import { mergeTables } from '../tables/rows.ts';
+import { emptyTables, type Tables } from '../tables/snapshot.ts';
+import { emptyTable, newRow, type Table } from '../tables/table.ts';
+import { encodeValue } from '../tables/values.ts';
+
+export function raiseLevel(state: CellState, level: number): void {
+  const before = state.level;
+  state.level = Math.max(before, level);
+  if (before >= TABLES_LEVEL || level < TABLES_LEVEL) return;
+  mergeTables(state, migratedTables(state.drained, state.queuePaused));
+  for (const run of state.runs.values())
+    if (!isRunFinal(run.phase)) migrateRun(editRun(state, run));
+}
+
+export function migratedTables(drained: Iterable<NodeId>, queuePaused: Pause | null): Tables {
+  const { drains } = emptyTables();
+  for (const node of drained)
+    drains.rows.set(node, [newRow(`migrated ${node}`, encodeValue('drains', {}), 0)]);
+  return { ...emptyTables(), drains, pauses: pauseTable(queuePaused) };
+}
+
+/** A run in progress keeps its idempotency keys, which contain its id. */
+export function migrateRun(run: Writable<RunRecord>): void {
+  run.legacyKeyPrefix = run.runId;
+  run.pauses = run.paused === null ? null : pauseTable(run.paused);
+}
+
+function pauseTable(pause: Pause | null): Table {
+  const table = emptyTable();
+  if (pause === null) return table;
+  const value = encodeValue('pauses', { reason: pause.reason });
+  table.rows.set(PAUSE_KEY, [newRow(`migrated ${pause.at}`, value, pause.at)]);
+  return table;
+}

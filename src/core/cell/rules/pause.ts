@@ -1,0 +1,131 @@
+/**
+ * Pauses a run or the whole queue, and drains a node. Nothing new is claimed then, but existing claims continue and their
+ * results count. From `TABLES_LEVEL` on, each of these is a row in a replicated table, so that a merge keeps a resume.
+ */
+import { PAUSE_KEY, tables } from '../../../records/tables.ts';
+import type { NodeId } from '../../lib/ids.ts';
+import { mutant } from '../../lib/mutants.ts';
+import { cancelledFor } from '../state/accessors.ts';
+import { TABLES_LEVEL } from '../spec/level.ts';
+import { DRAINED_NODES_MAX, NAME_LENGTH_MAX, REASON_LENGTH_MAX } from '../spec/limits.ts';
+import { clip, editRun } from '../state/mutate.ts';
+import { lowerAllMemory } from '../state/raised-memory.ts';
+import { ok, refuse, type Applied } from '../spec/reply.ts';
+import { isRunFinal, type CellState, type Pause, type RunRecord } from '../state/state.ts';
+import { mergeTable } from '../tables/merge.ts';
+import { pauseOf, put, putRow, remove, writeOf } from '../tables/rows.ts';
+import { deleteRows, emptyTable } from '../tables/table.ts';
+import { encodeValue } from '../tables/values.ts';
+import type { CellEvent, Command } from '../spec/types.ts';
+
+/** The reason of the first of several pauses stands. */
+export function runPause(
+  state: CellState,
+  command: Extract<Command, { type: 'runPause' }>,
+): Applied {
+  const { run: number, on, reason } = command;
+  const run = state.runs.get(number);
+  if (run === undefined) return { reply: refuse('RUN_NOT_FOUND', `no run ${number}`), events: [] };
+  if (isRunFinal(run.phase))
+    return {
+      reply: refuse(
+        'RUN_FINAL',
+        `run ${run.shortId} has already ${run.phase === 'cancelled' ? 'been cancelled' : run.phase}`,
+      ),
+      events: [],
+    };
+  if (!on && run.paused === null) return { reply: ok, events: [] };
+  if (state.level < TABLES_LEVEL) {
+    if (on && run.paused !== null) return { reply: ok, events: [] };
+    return { reply: ok, events: setPaused(state, run, on ? newPause(state, reason) : null) };
+  }
+  const table = (editRun(state, run).pauses ??= emptyTable());
+  const row = {
+    key: PAUSE_KEY,
+    row: '',
+    value: pauseValue(reason),
+    write: writeOf(state, command),
+  };
+  if (on) putRow(table, tables.pauses, row, state.now);
+  else deleteRows(table, PAUSE_KEY);
+  return { reply: ok, events: setPaused(state, run, pauseOf(table)) };
+}
+
+/** Applies the pauses and resumes of another record of the same request to a live run. */
+export function mergeRunPauses(
+  state: CellState,
+  run: RunRecord,
+  other: RunRecord,
+  events: CellEvent[],
+): void {
+  if (other.pauses === null || mutant(state.hooks, 'run-pauses-not-merged')) return;
+  const table = (editRun(state, run).pauses ??= emptyTable());
+  mergeTable(table, other.pauses);
+  // A pause that did not know of the cancel must not hold up the clean-up.
+  if (cancelledFor(run) !== undefined && cancelledFor(other) === undefined)
+    for (const { id } of other.pauses.rows.get(PAUSE_KEY) ?? []) deleteRows(table, PAUSE_KEY, id);
+  events.push(...setPaused(state, run, pauseOf(table)));
+}
+
+function setPaused(state: CellState, run: RunRecord, pause: Pause | null): CellEvent[] {
+  const on = pause !== null;
+  const wasOn = run.paused !== null;
+  const writable = editRun(state, run);
+  writable.paused = pause;
+  if (on === wasOn) return [];
+  writable.phase = on ? 'paused' : run.startedAt === 0 ? 'queued' : 'running';
+  return [{ type: 'runPaused', run: run.number, runId: run.runId, on, at: state.now }];
+}
+
+export function queuePause(
+  state: CellState,
+  command: Extract<Command, { type: 'queuePause' }>,
+): Applied {
+  const { on, reason } = command;
+  if (state.level >= TABLES_LEVEL) {
+    const row = { table: 'pauses', key: PAUSE_KEY, row: '', write: writeOf(state, command) };
+    return on ? put(state, { ...row, value: pauseValue(reason) }) : remove(state, row);
+  }
+  if ((state.queuePaused !== null) === on) return { reply: ok, events: [] };
+  state.queuePaused = on ? newPause(state, reason) : null;
+  return { reply: ok, events: [{ type: 'queuePaused', on, at: state.now }] };
+}
+
+function newPause(state: CellState, reason: string): Pause {
+  return { reason: clip(reason, REASON_LENGTH_MAX), at: state.now };
+}
+
+function pauseValue(reason: string): string {
+  return encodeValue('pauses', { reason: clip(reason, REASON_LENGTH_MAX) });
+}
+
+/** A node can be drained before it has a session. */
+export function nodeDrain(
+  state: CellState,
+  command: Extract<Command, { type: 'nodeDrain' }>,
+): Applied {
+  const { node, on } = command;
+  if (node === '' || node.length > NAME_LENGTH_MAX || !node.isWellFormed())
+    return { reply: refuse('NODE_NOT_FOUND', 'not a node id'), events: [] };
+  if (state.level >= TABLES_LEVEL) {
+    const row = { table: 'drains', key: node, row: '', write: writeOf(state, command) };
+    return on ? put(state, { ...row, value: encodeValue('drains', {}) }) : remove(state, row);
+  }
+  if (state.drained.has(node) === on) return { reply: ok, events: [] };
+  if (on && state.drained.size >= DRAINED_NODES_MAX)
+    return {
+      reply: refuse('LIMIT_EXCEEDED', `${DRAINED_NODES_MAX} nodes are draining`),
+      events: [],
+    };
+  if (on) state.drained.add(node);
+  else state.drained.delete(node);
+  lowerAllMemory(state);
+  return { reply: ok, events: [{ type: 'nodeDrain', node, on }] };
+}
+
+/** A node that left in good order takes work again when it returns. */
+export function undrainDeparted(state: CellState, node: NodeId): CellEvent[] {
+  if (state.level >= TABLES_LEVEL)
+    return remove(state, { table: 'drains', key: node, row: '' }).events;
+  return state.drained.delete(node) ? [{ type: 'nodeDrain', node, on: false }] : [];
+}

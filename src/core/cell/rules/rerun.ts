@@ -1,0 +1,225 @@
+/** A finished run once more, as a new run of the same specification; what succeeded may be taken over. */
+import { assert } from '../../lib/assert.ts';
+import { runOfEntry, type LogIndex } from '../../lib/ids.ts';
+import type { Slice } from '../../lib/slice.ts';
+import { specOf } from '../state/accessors.ts';
+import { SUCCESS } from '../state/conditions.ts';
+import { TABLES_LEVEL } from '../spec/level.ts';
+import { isOutdated } from '../merge/results.ts';
+import type { Writable } from '../state/mutate.ts';
+import { valuesBytes } from '../state/summary.ts';
+import { appendItems, countItems } from './foreach.ts';
+import { orderInSlices } from '../spec/needs.ts';
+import { cachedNote, reused } from './reuse.ts';
+import { isLookedAt, newRunInSlices } from '../state/run-record.ts';
+import { checkInSlices, type SpecProblem } from '../spec/run-spec.ts';
+import {
+  countOf,
+  isRunFinal,
+  phaseOrdinal,
+  timeAfter,
+  type CellState,
+  type ModuleRecord,
+  type RunRecord,
+} from '../state/state.ts';
+import type { Command, ModulePhase, ModuleSpec } from '../spec/types.ts';
+import { nextWave, restPhase } from '../state/waves.ts';
+
+type Rerun = Extract<Command, { type: 'rerun' }>;
+
+/** Steps (`Slice`) for a module that is taken over. */
+const MODULE_STEPS = 20;
+
+/** As `prepareSubmit`: everything that changes nothing yet. */
+export function* prepareRerun(
+  state: CellState,
+  index: LogIndex,
+  command: Rerun,
+  slice: Slice,
+): Generator<undefined, RunRecord | SpecProblem> {
+  assert(state.cellId !== '', 'runs are those of a founded cell');
+  const before = state.runs.get(command.run);
+  if (before === undefined) return { code: 'RUN_NOT_FOUND', message: `no run ${command.run}` };
+  if (!isRunFinal(before.phase))
+    return {
+      code: 'RUN_LIVE',
+      message: `run ${before.shortId} has not ended yet; only finished runs are run again`,
+    };
+  const spec =
+    before.source === null ? undefined : yield* state.hooks.decodeSubmit(before.source, slice);
+  if (spec === undefined)
+    return {
+      code: 'RUN_SPEC_GONE',
+      message: `the specification of run ${before.shortId} is not kept any more: submit its pipeline again`,
+    };
+  const checked = yield* checkInSlices(spec, slice);
+  if ('code' in checked) return checked;
+  const run: Writable<RunRecord> = yield* newRunInSlices(
+    {
+      home: { cell: state.cellId, number: runOfEntry(index) },
+      number: runOfEntry(index),
+      spec,
+      requestKey: command.requestKey,
+      at: timeAfter(state, command.now),
+      revision: index,
+    },
+    checked,
+    slice,
+  );
+  run.rerunOf = before.number;
+  run.rerunOfId = before.runId;
+  const again = new Set(command.modules);
+  if (!command.failedOnly && again.size === 0) return run;
+  const unknown = [...again].find((position) => before.modules[position] === undefined);
+  if (unknown !== undefined)
+    return { code: 'MODULE_NOT_FOUND', message: `run ${before.shortId} has no module ${unknown}` };
+  yield* takeOver(state, run, { before, again }, slice);
+  const isDone =
+    run.flow !== null && before.phase === 'succeeded' && countOf(before, 'failed') === 0;
+  if (countOf(run, 'succeeded') === run.modules.length || (isDone && again.size === 0))
+    return { code: 'RUN_SUCCEEDED', message: `nothing of run ${before.shortId} has failed` };
+  return run;
+}
+
+/** Below it the items of a module with an open condition wait for ever in a run that is run again. */
+const ANSWERS_KEPT_LEVEL = 3;
+
+interface Earlier {
+  readonly before: RunRecord;
+  /** Positions of modules there, or of items, that are executed again though they succeeded. */
+  readonly again: ReadonlySet<number>;
+}
+
+/**
+ * What succeeded, was kept whole and stands on nothing else than what is taken over as well. The records are nobody's yet,
+ * so they are written without the ceremony of `mutate.ts`.
+ */
+function* takeOver(
+  state: CellState,
+  run: Writable<RunRecord>,
+  earlier: Earlier,
+  slice: Slice,
+): Generator<undefined, void> {
+  const { before, again } = earlier;
+  const taken = new Uint8Array(run.modules.length);
+  const order = yield* orderInSlices(run.spec.modules, slice, run);
+  for (const index of order) {
+    const source = before.modules[index]!;
+    const own = run.spec.modules[index]!;
+    const { needs } = own;
+    const standing =
+      !again.has(index) && needs.every((need) => taken[need] === 1) && holdsAgain(own, before);
+    const items = standing ? takeItems(state, run, earlier, index) : 0;
+    if (standing && isWhole(state, source, own) && items === 'all') {
+      taken[index] = 1;
+      take(state, run, run.modules[index]!, source);
+    }
+    if (slice.spent(MODULE_STEPS * (1 + (before.expansions.get(index)?.count ?? 0)) + needs.length))
+      yield undefined;
+  }
+  if (run.waves !== null) nextWave(run.waves);
+  for (const module of run.modules) {
+    if (module.phase === 'succeeded' || module.phase === 'skipped') continue;
+    (module as Writable<ModuleRecord>).checkpoint = oldOf(before, module)?.checkpoint ?? null;
+    const looked = module.item === -1 && isLookedAt(specOf(module));
+    if (module.item === -1 && run.expansions.has(module.index)) {
+      setPhase(run, module, 'expanded');
+      (module as Writable<ModuleRecord>).startedAt = run.submittedAt;
+    } else setPhase(run, module, looked ? 'waiting' : restPhase(module));
+    if (slice.spent(1)) yield undefined;
+  }
+}
+
+/** Finds the same module in the run that is run again. */
+function oldOf(
+  before: RunRecord,
+  { index, template, item }: ModuleRecord,
+): ModuleRecord | undefined {
+  return item === -1
+    ? before.modules[index]
+    : before.modules[(before.expansions.get(template)?.first ?? 0) + item];
+}
+
+/** What was executed since the run was cancelled, or would not be executed after a success, is judged anew. */
+function holdsAgain({ condition }: ModuleSpec, before: RunRecord): boolean {
+  if (condition === undefined || condition.under === SUCCESS) return true;
+  return (condition.under & SUCCESS) !== 0 && !(condition.open && before.phase === 'cancelled');
+}
+
+/** What is known to be lost is made again at once, unless it touches the world outside. */
+function isWhole(state: CellState, module: ModuleRecord, { effectful }: ModuleSpec): boolean {
+  const { phase, outcome, holders } = module;
+  // An outdated item may belong to another list, and then its work is still to do.
+  const mayRepeat = !effectful || module.item !== -1;
+  if (state.level >= TABLES_LEVEL && mayRepeat && isOutdated(module)) return false;
+  if (phase !== 'succeeded' || outcome === null || outcome.valuesCut === true) return false;
+  return outcome.files === undefined || holders.length > 0 || effectful;
+}
+
+/**
+ * A module with `foreach` stands on the same as before, so its list is the same, unless it was made anew after the items
+ * had begun: of its items those that succeeded are taken over, too. @returns whether that are all of them, as of a module
+ * that has none.
+ */
+function takeItems(
+  state: CellState,
+  run: Writable<RunRecord>,
+  { before, again }: Earlier,
+  template: number,
+): 'all' | 'some' {
+  const old = before.expansions.get(template);
+  if (old === undefined) return 'all';
+  if (countItems(run, run.spec.modules[template]!.foreach!) !== old.count) return 'some';
+  const expansion = appendItems(run, run.modules[template]!, old.count);
+  run.counts[phaseOrdinal.ready]! += old.count;
+  // Nobody is asked about a module that has its items. On the same needs its condition comes to the same.
+  const { condition } = run.spec.modules[template]!;
+  const isAnswered = condition?.open === true && state.level >= ANSWERS_KEPT_LEVEL;
+  if (isAnswered) run.flow!.answers.set(template, condition.under);
+  for (let item = 0; item < old.count; item++) {
+    const source = before.modules[old.first + item]!;
+    if (isAnswered && source.phase === 'skipped' && source.note.startsWith('its `if` is false')) {
+      const module = run.modules[expansion.first + item]!;
+      setPhase(run, module, 'skipped');
+      Object.assign(module, { finishedAt: run.submittedAt, note: source.note });
+      expansion.open--;
+      continue;
+    }
+    if (again.has(source.index) || !isWhole(state, source, run.spec.modules[template]!)) continue;
+    take(state, run, run.modules[expansion.first + item]!, source);
+    expansion.open--;
+  }
+  return expansion.open === 0 ? 'all' : 'some';
+}
+
+function take(
+  state: CellState,
+  run: Writable<RunRecord>,
+  module: ModuleRecord,
+  source: ModuleRecord,
+): void {
+  const { outcome } = source;
+  setPhase(run, module, 'succeeded');
+  Object.assign(module, {
+    outcome,
+    finishedAt: run.submittedAt,
+    note: cachedNote(state, source),
+    ...reused(source, run.submittedAt),
+  });
+  run.valuesBytes += valuesBytes(outcome);
+  run.tailsLength += outcome?.tail.length ?? 0;
+  // What is not done twice is not made again, whatever becomes of its files.
+  if (outcome?.files !== undefined && !specOf(module).effectful) run.unconfirmed.add(module.index);
+  if (module.item !== -1) return;
+  if (run.flow !== null) run.flow.standings[module.index] = SUCCESS;
+  if (run.waves !== null) run.waves.open[run.waves.of[module.index]!]!--;
+  const { childStart, childList, modules } = run;
+  for (let c = childStart[module.index]!; c < childStart[module.index + 1]!; c++)
+    (modules[childList[c]!] as Writable<ModuleRecord>).waitingOn--;
+}
+
+function setPhase({ counts }: RunRecord, module: ModuleRecord, phase: ModulePhase): void {
+  counts[phaseOrdinal[module.phase]]!--;
+  counts[phaseOrdinal[phase]]!++;
+  (module as Writable<ModuleRecord>).phase = phase;
+}

@@ -1,0 +1,211 @@
+/** Sessions: a node's standing with the cell. Leases are per session, not per module (PROTOCOL §4). */
+import { nodeCapabilities } from '../../../records/capabilities.ts';
+import { assert } from '../../lib/assert.ts';
+import { sessionOfEntry, type LogIndex, type NodeId } from '../../lib/ids.ts';
+import { loseClaim, returnClaim, takeBackLoss } from './attempts.ts';
+import { mayTake } from './carried-claims.ts';
+import { moduleEvent } from './finish.ts';
+import { endOneOfTwo, isOneOfTwo, moveHedge } from './hedges.ts';
+import {
+  ENV_VALUE_LENGTH_MAX,
+  ITEMS_PER_ENTRY_MAX,
+  NAME_LENGTH_MAX,
+  NODE_NAMES_MAX,
+  SESSIONS_MAX,
+} from '../spec/limits.ts';
+import { dropClaim, editModule, keepPast, moveClaim, setClaim, setPhase } from '../state/mutate.ts';
+import { undrainDeparted } from './pause.ts';
+import { lowerAllMemory } from '../state/raised-memory.ts';
+import { fitOf } from '../spec/record-check.ts';
+import { ok, refuse, type Applied } from '../spec/reply.ts';
+import { nodeCameOver } from '../merge/diverged-cells.ts';
+import { endingsAreOver, moveEnding } from '../state/permits.ts';
+import { isFinal, moduleAt, type CellState, type SessionRecord } from '../state/state.ts';
+import type { CellEvent, Command, RunningClaim } from '../spec/types.ts';
+
+type SessionOpen = Extract<Command, { type: 'sessionOpen' }>;
+type SessionExpire = Extract<Command, { type: 'sessionExpire' }>;
+
+function textFits(text: string, max: number): boolean {
+  return text.length <= max && text.isWellFormed();
+}
+
+/** Whether what a node says about itself can be kept. */
+export const capabilitiesFit = fitOf(nodeCapabilities);
+
+export function sessionOpen(state: CellState, index: LogIndex, command: SessionOpen): Applied {
+  const { node, member, bootId, name, capabilities, running } = command;
+  const texts =
+    [node, bootId, name].every((text) => textFits(text, NAME_LENGTH_MAX)) &&
+    textFits(member, ENV_VALUE_LENGTH_MAX) &&
+    node !== '';
+  if (!texts || !capabilitiesFit(capabilities))
+    return {
+      reply: refuse(
+        'REQUEST_INVALID',
+        'the session cannot be kept: a name or a capability is out of range',
+      ),
+      events: [],
+    };
+  if (running.length > ITEMS_PER_ENTRY_MAX)
+    return {
+      reply: refuse(
+        'LIMIT_EXCEEDED',
+        `a session lists at most ${ITEMS_PER_ENTRY_MAX} running claims`,
+      ),
+      events: [],
+    };
+  const before = state.sessions.get(state.sessionOfNode.get(node) ?? 0);
+  if (before === undefined && state.sessions.size >= SESSIONS_MAX)
+    return { reply: refuse('LIMIT_EXCEEDED', `${SESSIONS_MAX} sessions are open`), events: [] };
+  const events: CellEvent[] = [];
+  const session: SessionRecord = {
+    id: sessionOfEntry(index),
+    nodeId: node,
+    member,
+    bootId,
+    name,
+    capabilities,
+    openedAt: state.now,
+    milliCpuUsed: 0,
+    memoryUsed: 0,
+    claims: new Map(),
+    fitsMemo: new Map(),
+  };
+  state.sessions.set(session.id, session);
+  state.sessionOfNode.set(node, session.id);
+  rememberName(state, node, name);
+  events.push({ type: 'sessionOpened', session: session.id, node }, ...nodeCameOver(state, node));
+  for (const claim of running) {
+    if (before !== undefined) moveEnding(state, claim, before.id, session.id);
+    maybeClaimAgain(state, session, claim, events);
+  }
+  if (before !== undefined)
+    closeSession(
+      state,
+      before,
+      'superseded',
+      before.bootId === bootId ? 'returned' : 'lost',
+      events,
+    );
+  else lowerAllMemory(state);
+  return { reply: { type: 'session', session: session.id }, events };
+}
+
+/** Names outlive sessions, so that a finished run can still say where it was executed. */
+function rememberName(state: CellState, node: NodeId, name: string): void {
+  const { nodeNames } = state;
+  nodeNames.delete(node);
+  nodeNames.set(node, name);
+  if (nodeNames.size <= NODE_NAMES_MAX) return;
+  const [oldest] = nodeNames.keys();
+  nodeNames.delete(oldest!);
+}
+
+/**
+ * A claim that the node still executes goes to its new session under the same fence, unless the module ended, was
+ * claimed by another, or this very execution was already counted: a short loss of contact must not restart long work.
+ */
+function maybeClaimAgain(
+  state: CellState,
+  session: SessionRecord,
+  { run, module, fence }: RunningClaim,
+  events: CellEvent[],
+): void {
+  const record = moduleAt(state, run, module);
+  if (record === undefined || isFinal(record.phase) || fence === 0) return;
+  if (record.hedge?.fence === fence) {
+    if (record.hedge.nodeId === session.nodeId && record.hedge.session !== session.id)
+      moveHedge(state, record, session, events);
+    return;
+  }
+  if (
+    record.fence !== fence ||
+    record.nodeId !== session.nodeId ||
+    record.countedFence === fence ||
+    record.session === session.id
+  )
+    return;
+  if (record.session !== 0) {
+    moveClaim(state, record, fence, session);
+    setPhase(state, record, 'claimed', 'its node came back');
+  } else {
+    // Given to another meanwhile. By then its own node has killed it; if not, it is told to stop.
+    if (!mayTake(state, record)) return;
+    takeBackLoss(state, record);
+    setClaim(state, record, session, fence, 'its node came back');
+    editModule(state, record).notBefore = 0;
+  }
+  events.push(moduleEvent(state, record));
+}
+
+/** `lost`: the claims count as losses. `returned`: the node lives and does not execute them, so nothing is counted. */
+function closeSession(
+  state: CellState,
+  session: SessionRecord,
+  reason: string,
+  claims: 'lost' | 'returned',
+  events: CellEvent[],
+): void {
+  // By fence, not in the order of the map, which differs after a restore.
+  const held = [...session.claims].sort(([a], [b]) => a - b);
+  for (const [fence, module] of held) {
+    // Another one's loss was the last straw, and ended this one, too.
+    if (!session.claims.has(fence)) continue;
+    if (isOneOfTwo(module, fence)) {
+      endOneOfTwo(
+        state,
+        module,
+        fence,
+        claims === 'lost',
+        claims === 'lost'
+          ? `node ${session.name} was lost`
+          : `node ${session.name} does not execute it any more`,
+        events,
+      );
+      keepPast(state, module, fence, claims);
+      if (claims === 'returned')
+        events.push({
+          type: 'claimEnded',
+          run: module.run.number,
+          module: module.index,
+          fence,
+          session: session.id,
+          why: 'released',
+        });
+      continue;
+    }
+    dropClaim(state, module, fence, true);
+    if (claims === 'lost') {
+      loseClaim(state, module, `node ${session.name} was lost`, events);
+      continue;
+    }
+    events.push({
+      type: 'claimEnded',
+      run: module.run.number,
+      module: module.index,
+      fence,
+      session: session.id,
+      why: 'released',
+    });
+    returnClaim(state, module, `node ${session.name} does not execute it any more`, events);
+  }
+  endingsAreOver(state, session.id, events);
+  assert(session.claims.size === 0, 'a closed session holds nothing');
+  state.sessions.delete(session.id);
+  if (state.sessionOfNode.get(session.nodeId) === session.id)
+    state.sessionOfNode.delete(session.nodeId);
+  lowerAllMemory(state);
+  events.push({ type: 'sessionClosed', session: session.id, node: session.nodeId, reason });
+}
+
+export function sessionExpire(state: CellState, { session: id, reason }: SessionExpire): Applied {
+  const session = state.sessions.get(id);
+  if (session === undefined)
+    return { reply: refuse('REQUEST_INVALID', `session ${id} is not open`), events: [] };
+  const events: CellEvent[] = [];
+  closeSession(state, session, reason, reason === 'left' ? 'returned' : 'lost', events);
+  // Leaving drains first; who comes back comes to work.
+  if (reason === 'left') events.push(...undrainDeparted(state, session.nodeId));
+  return { reply: ok, events };
+}

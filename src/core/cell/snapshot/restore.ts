@@ -1,0 +1,705 @@
+/**
+ * Rebuilds a cell from its sections. Trusts nothing: a snapshot that contradicts itself is LOG_DAMAGED, and one of a
+ * format that is not known yet LOG_NEWER.
+ */
+import { readCheckpointPlain } from '../rules/checkpoints.ts';
+import { countUnmet, isDone } from '../state/conditions.ts';
+import { readLogRef } from '../spec/files.ts';
+import { appendItems, expansionOf } from '../rules/foreach.ts';
+import { joinGroup, sortGroup } from '../rules/groups.ts';
+import { SkeinError } from '../../../errors.ts';
+import {
+  CLAIMS_PER_BATCH_MAX,
+  type CellId,
+  type Fence,
+  type RunNumber,
+  type MemberId,
+  type NodeId,
+  type SessionId,
+} from '../../lib/ids.ts';
+import { mutant } from '../../lib/mutants.ts';
+import { PlainReader, damaged, type Plain } from '../../lib/plain.ts';
+import { valuesBytes } from '../state/summary.ts';
+import { isHedgeable } from '../rules/hedges.ts';
+import { fenceAt, homeOf, publicIdOf, readKin, type Home } from '../state/lineage.ts';
+import { LEVEL, TABLES_LEVEL } from '../spec/level.ts';
+import {
+  FOREACH_ITEMS_MAX,
+  SNAPSHOT_FORMAT,
+  SNAPSHOT_FORMAT_MIN,
+  UNDER_ALL,
+} from '../spec/limits.ts';
+import { tailsOf, type Writable } from '../state/mutate.ts';
+import { readMergeFields } from '../merge/snapshot.ts';
+import { readBeginning, readMemory, readOutcome } from '../spec/outcome-encoding.ts';
+import { requestEntry } from '../state/requests.ts';
+import { raiseMemory } from '../state/raised-memory.ts';
+import { newRun } from '../state/run-record.ts';
+import { specProblem } from '../spec/run-spec.ts';
+import { capabilitiesFit } from '../rules/sessions.ts';
+import { addSeat, takeSeats } from '../state/permits.ts';
+import { addSource } from '../state/stored-specs.ts';
+import { textsOf } from '../spec/record-encoding.ts';
+import { readSpec } from '../spec/spec-encoding.ts';
+import {
+  createCell,
+  executionEnds,
+  isFinal,
+  isRunFinal,
+  modulePhases,
+  openModules,
+  phaseOrdinal,
+  runPhases,
+  type CellHooks,
+  type CellState,
+  type Ending,
+  type Flow,
+  type HedgeClaim,
+  type ModuleRecord,
+  type PastExecution,
+  type Pause,
+  type RunRecord,
+} from '../state/state.ts';
+import { readTables } from '../tables/snapshot.ts';
+import type { Capabilities, EarlierExecution, ModulePhase } from '../spec/types.ts';
+import { readWrites } from '../state/writes.ts';
+import { nextWave, restPhase, type Waves } from '../state/waves.ts';
+
+/**
+ * @param header as made by `toSections`.
+ * @param runs the plain form of each of its run sections, in any order.
+ * @throws SkeinError LOG_DAMAGED when they do not make a state that the reducer could have reached, LOG_NEWER
+ */
+export function fromSections(header: Plain, runs: readonly Plain[], hooks: CellHooks): CellState {
+  const state = createCell(hooks);
+  try {
+    const expected = readHeader(state, new PlainReader(header, 'header'));
+    const records = runs.map((plain) => readRun(state, new PlainReader(plain, 'run')));
+    for (const run of records.sort((a, b) => a.number - b.number)) {
+      if (state.runs.has(run.number)) throw damaged(`run ${run.number} is there twice`);
+      state.runs.set(run.number, run);
+    }
+    if (state.runs.size !== expected) throw damaged(`${state.runs.size} runs of ${expected}`);
+    derive(state);
+  } catch (error) {
+    if (error instanceof SkeinError) throw error;
+    // A shape that no check above names: still damage, not a bug of the reader.
+    throw new SkeinError(
+      'LOG_DAMAGED',
+      'snapshot: it does not have the form of a cell',
+      {},
+      { cause: error as Error },
+    );
+  }
+  return state;
+}
+
+/** A cell as its header alone tells it, without runs. @throws SkeinError as `fromSections` */
+export function headerOf(header: Plain, hooks: CellHooks): CellState {
+  const state = createCell(hooks);
+  readHeader(state, new PlainReader(header, 'header'), 'pieces');
+  return state;
+}
+
+/**
+ * What is left of a snapshot of which parts are damaged: every run that fits the rest. Claims whose session is not known
+ * are given up.
+ * @throws SkeinError as `fromSections`, if the header cannot be read.
+ */
+export function fromPieces(header: Plain, runs: readonly Plain[], hooks: CellHooks): CellState {
+  const attempt = (some: readonly Plain[]): CellState => {
+    const state = createCell(hooks);
+    readHeader(state, new PlainReader(header, 'header'), 'pieces');
+    for (const plain of some) {
+      const run = readRun(state, new PlainReader(plain, 'run'));
+      for (const module of run.modules) giveUpLost(state, module);
+      state.runs.set(run.number, run);
+    }
+    for (const [key, { run }] of state.requests)
+      if (!state.runs.has(run)) state.requests.delete(key);
+    derive(state);
+    return state;
+  };
+  const fits = (some: readonly Plain[]): boolean => {
+    try {
+      attempt(some);
+      return true;
+    } catch {
+      return false;
+    }
+  };
+  // Each look reads the header, which may be long, and few runs are wrong: halves that fit are not looked at further.
+  const fitting = (some: readonly Plain[]): readonly Plain[] => {
+    if (fits(some)) return some;
+    if (some.length <= 1) return [];
+    const middle = some.length >> 1;
+    const [first, second] = [fitting(some.slice(0, middle)), fitting(some.slice(middle))];
+    const both = [...first, ...second];
+    if (fits(both)) return both;
+    return first.length < second.length ? second : first;
+  };
+  return attempt(inOrder(fitting(runs)));
+}
+
+/** Sections begin with the number of their run. */
+function inOrder(runs: readonly Plain[]): readonly Plain[] {
+  const numberOf = (run: Plain): number => new PlainReader(run, 'run').count();
+  return runs.toSorted((a, b) => numberOf(a) - numberOf(b));
+}
+
+function giveUpLost(state: CellState, module: ModuleRecord): void {
+  const writable = module as Writable<ModuleRecord>;
+  if (module.hedge !== null && !state.sessions.has(module.hedge.session)) writable.hedge = null;
+  if (module.session === 0 || state.sessions.has(module.session)) return;
+  writable.session = 0;
+  writable.hedge = null;
+  setPhase(module, 'ready');
+}
+
+function* each(list: readonly Plain[], what: string): Generator<PlainReader> {
+  for (const item of list) yield new PlainReader(item, what);
+}
+
+/**
+ * @param of `pieces`: what names modules of runs that may be lost is left out.
+ * @returns the number of runs that the snapshot has.
+ */
+function readHeader(
+  state: CellState,
+  reader: PlainReader,
+  of: 'whole' | 'pieces' = 'whole',
+): number {
+  const format = readFormat(reader);
+  state.cellId = reader.text() as CellId;
+  state.clusterName = reader.text();
+  state.createdAt = reader.count();
+  state.founder = reader.text() as NodeId;
+  state.appliedIndex = reader.count();
+  state.now = reader.count();
+  state.established = reader.flag();
+  state.closedFor = reader.text() as CellId;
+  readSessions(state, reader.list());
+  for (const node of reader.list()) state.drained.add(node as NodeId);
+  state.queuePaused = readPause(reader.listOrNull());
+  const ending = reader.list();
+  const awaitingCopies = reader.list();
+  if (of === 'whole') {
+    for (const item of each(ending, 'ending claim')) readEnding(state, item);
+    for (const fence of awaitingCopies) state.awaitingCopies.add(fence as Fence);
+  }
+  for (const item of each(reader.list(), 'node name'))
+    state.nodeNames.set(item.text() as NodeId, item.text());
+  const requests = reader.list();
+  state.requestHorizon = reader.count();
+  readUnfinished(state, reader.list());
+  for (const item of each(reader.list(), 'learned pipeline')) {
+    const averages = new Map<string, number>();
+    state.learned.set(item.text(), averages);
+    for (const pair of each(item.list(), 'learned module'))
+      averages.set(pair.text(), pair.number());
+  }
+  const runs = reader.count();
+  if (format > SNAPSHOT_FORMAT_MIN) state.level = reader.count();
+  if (state.level > LEVEL)
+    throw newer(`is of level ${state.level}, and this version understands up to ${LEVEL}`);
+  const kin = reader.remaining > 0 ? reader.listOrNull() : null;
+  if (kin !== null) readKin(state, kin);
+  if (reader.remaining > 0) {
+    state.sharedRevision = reader.count();
+    Object.assign(state.tables, readTables(reader.list()));
+    for (const [write, reply] of readWrites(reader.list())) state.writes.set(write, reply);
+  }
+  reader.end();
+  readRequests(state, requests);
+  return runs;
+}
+
+function readRequests(state: CellState, list: readonly Plain[]): void {
+  for (const item of each(list, 'request')) {
+    const key = item.text();
+    const run = item.count();
+    const at = item.count();
+    const home =
+      item.remaining === 0
+        ? undefined
+        : { cell: item.text() as CellId, number: item.count() as RunNumber };
+    if (mutant(state.hooks, 'dedupe-not-restored')) continue;
+    state.requests.set(key, requestEntry(state, { key, run, at, home }));
+  }
+}
+
+function readFormat(reader: PlainReader): number {
+  const format = reader.count();
+  if (format > SNAPSHOT_FORMAT)
+    throw newer(`has format ${format}, and this version reads formats up to ${SNAPSHOT_FORMAT}`);
+  if (format < SNAPSHOT_FORMAT_MIN)
+    throw damaged(`format ${format}, the oldest is ${SNAPSHOT_FORMAT_MIN}`);
+  return format;
+}
+
+/** What is not known yet is no damage: a newer version wrote it, and can read it. */
+function newer(what: string): SkeinError {
+  return new SkeinError(
+    'LOG_NEWER',
+    `The log was written by a newer version: its snapshot ${what}`,
+  );
+}
+
+export function readPause(plain: readonly Plain[] | null): Pause | null {
+  if (plain === null) return null;
+  const reader = new PlainReader(plain, 'pause');
+  const pause = { reason: reader.text(), at: reader.count() };
+  reader.end();
+  return pause;
+}
+
+function readEnding(state: CellState, reader: PlainReader): void {
+  const claim = {
+    run: reader.count(),
+    module: reader.count(),
+    fence: reader.count(),
+    session: reader.count(),
+  };
+  const keys = textsOf(reader.list());
+  reader.end();
+  if (
+    !state.sessions.has(claim.session) ||
+    state.ending.has(claim.fence) ||
+    keys.length === 0 ||
+    new Set(keys).size !== keys.length
+  )
+    throw damaged(`the ending claim ${claim.fence}`);
+  state.ending.set(claim.fence, { ...claim, keys });
+  for (const key of keys) addSeat(state, key, claim);
+}
+
+function readSessions(state: CellState, list: readonly Plain[]): void {
+  for (const item of each(list, 'session')) {
+    const id = item.count();
+    const nodeId = item.text() as NodeId;
+    const member = item.text() as MemberId | '';
+    const bootId = item.text();
+    const name = item.text();
+    const capabilities = item.json() as Capabilities;
+    const openedAt = item.count();
+    item.end();
+    if (!capabilitiesFit(capabilities)) throw damaged(`capabilities of session ${id}`);
+    if (state.sessions.has(id) || state.sessionOfNode.has(nodeId))
+      throw damaged(`node ${nodeId} has two sessions`);
+    state.sessions.set(id, {
+      id,
+      nodeId,
+      member,
+      bootId,
+      name,
+      capabilities,
+      openedAt,
+      milliCpuUsed: 0,
+      memoryUsed: 0,
+      claims: new Map(),
+      fitsMemo: new Map(),
+    });
+    state.sessionOfNode.set(nodeId, id);
+  }
+}
+
+function readUnfinished(state: CellState, list: readonly Plain[]): void {
+  for (const item of each(list, 'unfinished submit')) {
+    const key = item.text();
+    const parts = item.count();
+    const at = item.count();
+    const received = item.list().map((part) => (part instanceof Uint8Array ? part : undefined));
+    if (received.length !== parts) throw damaged(`unfinished submit ${key}`);
+    const bytes = received.reduce((sum, part) => sum + (part?.length ?? 0), 0);
+    state.unfinished.set(key, { parts, received, bytes, at });
+    state.unfinishedBytes += bytes;
+  }
+}
+
+function pick<T>(values: readonly T[], ordinal: number, what: string): T {
+  const value = values[ordinal];
+  if (value === undefined) throw damaged(`${what} ${ordinal}`);
+  return value;
+}
+
+/** Where a run was submitted, and the number that it gets here. */
+export interface Place {
+  readonly home: Home;
+  readonly number: RunNumber;
+}
+
+/** An index that no log reaches. */
+const INDEX_MAX = 2 ** 41 - 1;
+
+/**
+ * A run as another cell keeps it. Nobody has a claim of it.
+ * @throws SkeinError LOG_DAMAGED
+ */
+export function readForeignRun(
+  { hooks, level }: CellState,
+  plain: readonly Plain[],
+  place: Place,
+): RunRecord {
+  const abroad = createCell(hooks);
+  abroad.level = level;
+  abroad.cellId = place.home.cell;
+  abroad.appliedIndex = INDEX_MAX;
+  const run = readRun(abroad, new PlainReader(plain, 'run'), place);
+  if (run.waves !== null) deriveWaves(run, run.waves);
+  for (const module of run.modules) {
+    (module as Writable<ModuleRecord>).waitingOn = countUnmet(module);
+    if (module.reusedFrom !== 0) (module as Writable<ModuleRecord>).reusedFrom = place.number;
+    giveUpLost(abroad, module);
+  }
+  for (const module of run.modules)
+    if (module.phase === 'ready' || module.phase === 'waiting') setPhase(module, restPhase(module));
+  // What it was run again of, and by whom it is shared, is told by its new cell.
+  return Object.assign(run, { rerunOf: 0, rerunOfId: '' });
+}
+
+/** A run of another cell becomes one of this one. */
+export function insertRun(state: CellState, run: RunRecord): void {
+  Object.assign(run, { revision: state.appliedIndex, shared: !isRunFinal(run.phase) });
+  state.runs.set(run.number, run);
+  // Of work that both cells have done the result here stands.
+  const keys = new Set<string>();
+  for (const module of run.modules as readonly Writable<ModuleRecord>[]) {
+    const { cacheKey, phase } = module;
+    if (phase !== 'succeeded' || state.cache.has(cacheKey) || keys.has(cacheKey))
+      module.cacheKey = '';
+    keys.add(cacheKey);
+  }
+  deriveRun(state, run);
+  if (isRunFinal(run.phase)) addFinished(state, run);
+}
+
+function readRun(state: CellState, reader: PlainReader, place?: Place): RunRecord {
+  const stored = reader.count();
+  const revision = reader.count();
+  const { home, number } = place ?? { home: homeOf(state, stored), number: stored };
+  if (stored < 1 || stored > state.appliedIndex || revision > state.appliedIndex)
+    throw damaged(`run ${stored} at revision ${revision} is newer than the snapshot`);
+  const requestKey = reader.text();
+  const phase = pick(runPhases, reader.count(), 'run phase');
+  const submittedAt = reader.count();
+  const startedAt = reader.count();
+  const finishedAt = reader.count();
+  const reason = reader.text();
+  const paused = readPause(reader.listOrNull());
+  const summary = reader.flag();
+  const spec = readSpec(reader.list(), summary);
+  const problem = specProblem(spec);
+  if (problem !== undefined) throw damaged(`the spec of run ${number}: ${problem.message}`);
+  if (state.cellId === '') throw damaged('runs without a cell');
+  const run: Writable<RunRecord> = newRun(home, number, spec, requestKey, submittedAt, revision);
+  if ((phase === 'paused') !== (paused !== null))
+    throw damaged(`run ${number} is ${phase}, and ${paused === null ? 'not ' : ''}paused`);
+  Object.assign(run, {
+    phase,
+    startedAt,
+    finishedAt,
+    reason,
+    paused,
+    summary,
+    ...(summary ? { waves: null } : {}),
+  });
+  const expansions = reader.list();
+  const modules = reader.list();
+  readExpansions(run, expansions, modules.length);
+  if (modules.length !== run.modules.length)
+    throw damaged(`run ${number} has ${modules.length} modules, its spec ${run.modules.length}`);
+  const nodes = textsOf(reader.list()) as NodeId[];
+  modules.forEach((plain, i) => readModule(state, run.modules[i]!, plain, nodes));
+  run.source = reader.bytesOrNull();
+  run.rerunOf = reader.count();
+  if (run.rerunOf !== 0) run.rerunOfId = publicIdOf(state, run.rerunOf);
+  for (const index of reader.list()) readUnconfirmed(run, index as number);
+  if (isRunFinal(phase)) run.flow = null;
+  if (run.flow !== null) run.flow = readFlow(run, new PlainReader(reader.list(), 'flow'));
+  if (reader.remaining > 0) run.shared = reader.flag();
+  if (reader.remaining > 0 && state.level >= TABLES_LEVEL) readMergeFields(run, reader.list());
+  reader.end();
+  return run;
+}
+
+function readFlow({ number, spec, modules }: RunRecord, reader: PlainReader): Flow {
+  const standings = reader.bytesOrNull();
+  const pairs = reader.list() as readonly number[];
+  const ending = reader.listOrNull();
+  reader.end();
+  if (standings?.length !== spec.modules.length || standings.some((one) => one > UNDER_ALL))
+    throw damaged(`how the modules of run ${number} stand`);
+  const answers = new Map<number, number>();
+  for (let at = 0; at < pairs.length; at += 2) {
+    const [position, under] = [pairs[at]!, pairs[at + 1]];
+    if (modules[position] === undefined || under === undefined)
+      throw damaged(`the conditions of run ${number}`);
+    answers.set(position, under);
+  }
+  return {
+    standings: standings.slice(),
+    answers,
+    ending: ending === null ? null : readEnd(ending),
+  };
+}
+
+function readEnd(plain: readonly Plain[]): Ending {
+  const reader = new PlainReader(plain, 'ending');
+  const phase = reader.flag() ? 'failed' : 'cancelled';
+  const ending = { phase, reason: reader.text(), cancelled: reader.flag() } as const;
+  reader.end();
+  return ending;
+}
+
+function readUnconfirmed({ number, phase, modules, unconfirmed }: RunRecord, index: number): void {
+  const module = modules[index];
+  if (
+    isRunFinal(phase) ||
+    module?.phase !== 'succeeded' ||
+    module.reusedFrom === 0 ||
+    module.outcome?.files === undefined
+  )
+    throw damaged(`files that run ${number} took over`);
+  unconfirmed.add(index);
+}
+
+/** @param modulesMax what the run has of them: no records are made beyond that. */
+function readExpansions(run: RunRecord, list: readonly Plain[], modulesMax: number): void {
+  for (const item of each(list, 'expansion')) {
+    const template = run.modules[item.count()];
+    const count = item.count();
+    item.end();
+    const foreach = template === undefined ? undefined : run.spec.modules[template.index]?.foreach;
+    if (
+      template === undefined ||
+      template.item !== -1 ||
+      (!run.summary && foreach === undefined) ||
+      count > FOREACH_ITEMS_MAX ||
+      run.modules.length + count > modulesMax ||
+      run.expansions.has(template.index)
+    )
+      throw damaged(`the items of a module of run ${run.number}`);
+    appendItems(run, template, count);
+    run.counts[phaseOrdinal.ready]! += count;
+  }
+}
+
+function readModule(
+  state: CellState,
+  module: ModuleRecord,
+  plain: Plain,
+  nodes: readonly NodeId[],
+): void {
+  if (typeof plain === 'number') return setPhase(module, pick(modulePhases, plain, 'module phase'));
+  const reader = new PlainReader(plain, 'module');
+  setPhase(module, pick(modulePhases, reader.count(), 'module phase'));
+  const writable = module as Writable<ModuleRecord>;
+  writable.generation = reader.count();
+  writable.attempt = reader.count();
+  writable.failures = reader.count();
+  writable.losses = reader.count();
+  writable.fence = reader.count();
+  if (module.fence > fenceAt(state, state.appliedIndex, CLAIMS_PER_BATCH_MAX - 1))
+    throw damaged(`fence ${module.fence} is newer than the snapshot`);
+  writable.countedFence = reader.count();
+  writable.lostFence = reader.count();
+  writable.acceptedFence = reader.count();
+  writable.session = reader.count();
+  writable.nodeId = reader.text() as NodeId;
+  const earlier: { fence: Fence; nodeId: NodeId }[] = [];
+  for (const item of each(reader.list(), 'earlier claim'))
+    earlier.push({ fence: item.count(), nodeId: item.text() as NodeId });
+  writable.earlier = earlier;
+  const hedge = reader.listOrNull();
+  writable.hedge = hedge === null ? null : readHedge(new PlainReader(hedge, 'second copy'));
+  writable.hedged = reader.flag();
+  writable.notBefore = reader.count();
+  writable.startedAt = reader.count();
+  writable.finishedAt = reader.count();
+  const outcome = reader.listOrNull();
+  writable.outcome = outcome === null ? null : readOutcome(new PlainReader(outcome, 'outcome'));
+  writable.note = reader.text();
+  writable.checkpoint = readCheckpointPlain(reader.listOrNull());
+  writable.cacheKey = reader.text();
+  writable.reusedFrom = reader.count();
+  writable.executions = Array.from(each(reader.list(), 'execution'), readExecution);
+  writable.holders = reader.list().map((number) => pick(nodes, number as number, 'holder'));
+  writable.staleFence = reader.count();
+  writable.inputsMissed = reader.count();
+  if (reader.remaining > 0) {
+    writable.readyAt = reader.count();
+    writable.past = Array.from(each(reader.list(), 'execution that is over'), readPast);
+  }
+  if (reader.remaining > 0) raiseMemory(module, reader.count());
+  reader.end();
+}
+
+function readPast(reader: PlainReader): PastExecution {
+  const execution = {
+    fence: reader.count(),
+    attempt: reader.count(),
+    nodeId: reader.text() as NodeId | '',
+    end: pick(executionEnds, reader.count(), 'end of an execution'),
+    code: reader.text(),
+    readyAt: reader.count(),
+    claimedAt: reader.count(),
+    endedAt: reader.count(),
+    durationMs: reader.number(),
+    beginning: readBeginning(reader),
+    ...readMemory(reader),
+  };
+  reader.end();
+  return execution;
+}
+
+function readExecution(reader: PlainReader): EarlierExecution {
+  const execution = {
+    fence: reader.count(),
+    attempt: reader.count(),
+    nodeId: reader.text() as NodeId,
+    code: reader.text(),
+    tail: reader.text(),
+    log: readLogRef(reader.listOrNull()),
+  };
+  reader.end();
+  return execution;
+}
+
+function readHedge(reader: PlainReader): HedgeClaim {
+  const hedge = {
+    fence: reader.count(),
+    session: reader.count(),
+    nodeId: reader.text() as NodeId,
+    startedAt: reader.count(),
+  };
+  reader.end();
+  return hedge;
+}
+
+function setPhase(module: ModuleRecord, phase: ModulePhase): void {
+  const { counts } = module.run;
+  counts[phaseOrdinal[module.phase]]!--;
+  counts[phaseOrdinal[phase]]!++;
+  (module as Writable<ModuleRecord>).phase = phase;
+}
+
+/** Everything that follows from the rest, checked against it where the two could disagree. */
+function derive(state: CellState): void {
+  let awaitingCopies = 0;
+  for (const run of state.runs.values()) {
+    if (run.waves !== null) deriveWaves(run, run.waves);
+    deriveRun(state, run);
+    awaitingCopies += run.awaitingCopies;
+  }
+  for (const group of state.groups.values()) sortGroup(group);
+  if (awaitingCopies !== state.awaitingCopies.size)
+    throw damaged('a claim that waits for copies and is none');
+  const finished = [...state.runs.values()].filter((run) => isRunFinal(run.phase));
+  for (const run of finished.sort((a, b) => a.finishedAt - b.finishedAt || a.number - b.number))
+    addFinished(state, run);
+}
+
+function deriveRun(state: CellState, run: RunRecord): void {
+  for (const module of run.modules) deriveModule(state, run, module);
+  const final = isRunFinal(run.phase);
+  if (run.source !== null && !final)
+    throw damaged(`run ${run.number} is ${run.phase} and keeps its specification to be run again`);
+  if (final !== isDone(run) || final !== run.summary)
+    throw damaged(`run ${run.number} is ${run.phase} with ${openModules(run)} open modules`);
+  if (final) return;
+  state.liveModules += run.modules.length;
+  joinGroup(state, run);
+}
+
+function addFinished(state: CellState, run: RunRecord): void {
+  state.finished.set(run.number, run);
+  if (run.source !== null) addSource(state, run);
+  state.finishedModules += run.modules.length;
+  state.finishedBytes += run.valuesBytes + run.tailsLength;
+}
+
+function deriveWaves({ modules }: RunRecord, waves: Waves): void {
+  for (const { phase, index, item } of modules)
+    if (isFinal(phase) && item === -1) waves.open[waves.of[index]!]!--;
+  nextWave(waves);
+}
+
+function deriveModule(state: CellState, run: RunRecord, module: ModuleRecord): void {
+  const writable = module as Writable<ModuleRecord>;
+  const isItem = module.item !== -1;
+  writable.waitingOn = countUnmet(module);
+  const where = `module ${module.index} of run ${run.number}`;
+  if (module.cacheKey !== '') {
+    if (module.phase !== 'succeeded' || state.cache.has(module.cacheKey))
+      throw damaged(
+        `${where} has the key of a result that it does not have, or that another one has`,
+      );
+    state.cache.set(module.cacheKey, module);
+  }
+  // What is claimed goes on when something that it needs, or an earlier wave, is open again.
+  if (
+    (module.phase === 'waiting' || module.phase === 'ready') &&
+    module.phase !== restPhase(module)
+  )
+    throw damaged(`${where} is ${module.phase} with ${module.waitingOn} needs open`);
+  if (isItem) deriveItem(module, where);
+  // Of a finished run it is not known any more who had items.
+  else if (module.phase === 'expanded' && !run.expansions.has(module.index))
+    throw damaged(`${where} has no items`);
+  if ((module.phase === 'claimed') !== (module.session !== 0))
+    throw damaged(`${where} is ${module.phase} in session ${module.session}`);
+  const totals = run as Writable<RunRecord>;
+  totals.remade += module.generation - 1;
+  totals.valuesBytes += valuesBytes(module.outcome);
+  totals.tailsLength += (module.outcome?.tail.length ?? 0) + tailsOf(module.executions);
+  if (module.session === 0) {
+    if (module.hedge !== null) throw damaged(`${where} has a second copy of nothing`);
+    return;
+  }
+  deriveClaim(state, module, module.fence, module.session, module.nodeId, where);
+  const { hedge } = module;
+  if (hedge === null) return;
+  if (
+    !isHedgeable(module) ||
+    !module.hedged ||
+    hedge.nodeId === module.nodeId ||
+    hedge.fence <= module.fence
+  )
+    throw damaged(`the second copy of ${where}`);
+  totals.hedges++;
+  deriveClaim(state, module, hedge.fence, hedge.session, hedge.nodeId, where);
+}
+
+function deriveItem(item: ModuleRecord, where: string): void {
+  const expansion = expansionOf(item);
+  const { phase } = item.run.modules[item.template]!;
+  if (isFinal(item.phase)) expansion.open--;
+  else if (phase !== 'expanded')
+    throw damaged(`${where} is ${item.phase}, and its module ${phase}`);
+  if (item.phase === 'failed') expansion.failed++;
+  if (item.phase === 'claimed') expansion.claimed++;
+}
+
+function deriveClaim(
+  state: CellState,
+  module: ModuleRecord,
+  fence: Fence,
+  id: SessionId,
+  node: NodeId | '',
+  where: string,
+): void {
+  const session = state.sessions.get(id);
+  if (session === undefined || session.nodeId !== node || session.claims.has(fence))
+    throw damaged(`${where} is claimed by nobody`);
+  if (state.ending.has(fence)) throw damaged(`${where} is claimed and told to stop`);
+  const holder = session as Writable<typeof session>;
+  session.claims.set(fence, module);
+  if (state.awaitingCopies.has(fence)) {
+    (module.run as Writable<RunRecord>).awaitingCopies++;
+    return;
+  }
+  holder.milliCpuUsed += module.requirement.milliCpu;
+  holder.memoryUsed += module.requirement.memory;
+  (module.run as Writable<RunRecord>).milliCpuUsed += module.requirement.milliCpu;
+  takeSeats(state, module, id, fence);
+}

@@ -1,0 +1,46 @@
+/** What people call the files that a `foreach` goes over. The log keeps these names, and none of other files. */
+import { own } from '../../lib/own.ts';
+import {
+  ITEM_NAME_LENGTH_MAX,
+  LISTED_NAMES_LENGTH_MAX,
+  LONG_LIST_NAME_LENGTH_MAX,
+} from './limits.ts';
+import type { Outcome } from './types.ts';
+
+/** One a line, with folders only where the same name is there twice. @param paths in the order of the list. */
+export function fileNames(paths: readonly string[]): string {
+  const bare = paths.map((path) => path.slice(path.lastIndexOf('/') + 1));
+  const counts = new Map<string, number>();
+  for (const name of bare) counts.set(name, (counts.get(name) ?? 0) + 1);
+  const names = bare.map((name, at) => (counts.get(name) === 1 ? name : paths[at]!));
+  const length = names.reduce((sum, name) => sum + Math.min(name.length, ITEM_NAME_LENGTH_MAX), 0);
+  const isLong = length + names.length > LISTED_NAMES_LENGTH_MAX;
+  return names
+    .map((name) => shortened(name, isLong ? LONG_LIST_NAME_LENGTH_MAX : ITEM_NAME_LENGTH_MAX))
+    .join('\n');
+}
+
+/** The end of a file name tells more than its beginning. */
+export function shortened(name: string, max: number): string {
+  const plain = name.replaceAll(/[\p{Cc}\s]+/gu, ' ');
+  return (plain.length <= max ? plain : `…${plain.slice(1 - max)}`).toWellFormed();
+}
+
+/** Those that a result names and that fit its files. */
+export function keptNames(due: readonly string[], { names, files }: Outcome): Outcome['names'] {
+  const kept = due.flatMap((output): [string, string][] => {
+    const text = own(names, output);
+    const count = own(files, output)?.count ?? 0;
+    return text !== undefined &&
+      text.length <= LISTED_NAMES_LENGTH_MAX &&
+      text.isWellFormed() &&
+      namesIn(text).length === count
+      ? [[output, text]]
+      : [];
+  });
+  return kept.length === 0 ? undefined : Object.fromEntries(kept);
+}
+
+export function namesIn(text: string): readonly string[] {
+  return text.split('\n');
+}

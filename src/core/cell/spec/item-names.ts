@@ -1,0 +1,133 @@
+/** What people call the items of a `foreach`: `test[1]` is `test (linux, 3.10)`. */
+import { jsonText } from '../../lib/json-text.ts';
+import { moduleName, specOf } from '../state/accessors.ts';
+import { shortened } from './file-names.ts';
+import { isFiles, itemsAhead, namesOfFiles } from '../rules/foreach.ts';
+import {
+  ITEM_NAME_LENGTH_MAX,
+  LONG_LIST_NAME_LENGTH_MAX,
+  SUMMARY_WORDS_LENGTH_MAX,
+} from './limits.ts';
+import { clip } from '../state/mutate.ts';
+import type { Expansion, ModuleRecord, RunRecord } from '../state/state.ts';
+import { fieldsOfItems, type ForeachSpec } from './foreach-spec.ts';
+import type { Json, ModuleSpec } from './types.ts';
+
+/**
+ * A value, or the values in a map as a matrix has them.
+ * @param written with numbers as they were written.
+ * @param order of the fields of a map. @default as the map has them
+ */
+export function valueName(
+  written: Json,
+  lengthMax = ITEM_NAME_LENGTH_MAX,
+  order: readonly string[] = [],
+): string {
+  const fields =
+    typeof written === 'object' && written !== null && !Array.isArray(written)
+      ? Object.entries(written)
+          .toSorted(([a], [b]) => order.indexOf(a) - order.indexOf(b))
+          .map(([, field]) => field)
+      : [written];
+  const isPlain = fields.every((field) => typeof field !== 'object' || field === null);
+  const text = isPlain ? fields.map(plainText).join(', ') : jsonText(written);
+  return clip(text.replaceAll(/[\p{Cc}\s]+/gu, ' ').trim(), lengthMax);
+}
+
+function plainText(value: Json): string {
+  return typeof value === 'string' ? value : jsonText(value);
+}
+
+/** A list that is made again has another expansion. */
+const namesOfItems = new WeakMap<Expansion, readonly string[]>();
+
+/** '' for a file of which nobody told the name, and for what is no item. */
+export function itemName(module: ModuleRecord): string {
+  if (module.item === -1) return '';
+  const { itemNames, foreach } = specOf(module);
+  if (itemNames !== undefined) return itemNames[module.item] ?? '';
+  if (foreach === undefined) return '';
+  const { run, template } = module;
+  const expansion = run.expansions.get(template)!;
+  let names = namesOfItems.get(expansion);
+  if (names === undefined) namesOfItems.set(expansion, (names = distinct(namesOf(run, foreach))));
+  return names[module.item] ?? '';
+}
+
+/** As people see it: `encode`, `encode[3]`, or `test (linux, 3.10)`. */
+export function moduleTitle(module: ModuleRecord): string {
+  return titleOf(module, itemName(module));
+}
+
+/** Absent where it is the name. */
+export function titleField(module: ModuleRecord): { readonly title?: string } {
+  return itemName(module) === '' ? {} : { title: moduleTitle(module) };
+}
+
+/** The same of several. */
+export function titlesField(modules: readonly ModuleRecord[]): {
+  readonly titles?: readonly string[];
+} {
+  return modules.every((module) => itemName(module) === '')
+    ? {}
+    : { titles: modules.map(moduleTitle) };
+}
+
+function titleOf(module: ModuleRecord, name: string): string {
+  const own = specOf(module).name;
+  if (module.item === -1) return own;
+  return name === '' ? `${own}[${module.item}]` : `${own} (${name})`;
+}
+
+/** The same for what the log keeps, which no memory of this process may change. */
+export function titleInLog({ level }: { readonly level: number }, module: ModuleRecord): string {
+  const { run, template, item } = module;
+  const { foreach } = run.spec.modules[template]!;
+  if (item === -1 || foreach === undefined || level < 3) return moduleName(module);
+  return titleOf(module, distinct(namesOf(run, foreach))[item] ?? '');
+}
+
+function namesOf(run: RunRecord, foreach: ForeachSpec): readonly string[] {
+  if (isFiles(foreach.source)) return namesOfFiles(run, foreach.source);
+  const order = fieldsOfItems(foreach);
+  return itemsAhead(run, foreach).map((item) =>
+    item.type === 'value' ? valueName(item.written ?? item.value, ITEM_NAME_LENGTH_MAX, order) : '',
+  );
+}
+
+/** Who comes later under the same name gets its number, so that people can tell and name each. */
+export function distinct(names: readonly string[]): readonly string[] {
+  const used = new Set<string>();
+  return names.map((name, at) => {
+    const own =
+      name !== '' && used.has(name) ? `${clip(name, ITEM_NAME_LENGTH_MAX - 6)} #${at}` : name;
+    used.add(own);
+    return own;
+  });
+}
+
+/** For a run that ends. Of a list with much to say each name is cut; before level 3 it kept none. */
+export function keptItemNames(
+  run: RunRecord,
+  level: number,
+): (position: number) => Pick<ModuleSpec, 'itemNames'> {
+  let left = SUMMARY_WORDS_LENGTH_MAX;
+  const kept = new Map<number, readonly string[]>();
+  for (const { template } of run.expansions.values()) {
+    const { foreach } = run.spec.modules[template]!;
+    if (foreach === undefined || (isFiles(foreach.source) && level < 3)) continue;
+    const names = level < 3 ? namesOf(run, foreach) : distinct(namesOf(run, foreach));
+    const length = names.reduce((sum, name) => sum + name.length, 0);
+    if (length <= left) {
+      left -= length;
+      kept.set(template, names);
+    } else if (level >= 3) {
+      const cut = isFiles(foreach.source) ? shortened : clip;
+      kept.set(template, distinct(names.map((name) => cut(name, LONG_LIST_NAME_LENGTH_MAX))));
+    }
+  }
+  return (position) => {
+    const itemNames = kept.get(position);
+    return itemNames === undefined ? {} : { itemNames };
+  };
+}

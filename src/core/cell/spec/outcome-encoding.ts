@@ -1,0 +1,142 @@
+/** The encoded form of an outcome in a snapshot. */
+import { jsonText } from '../../lib/json-text.ts';
+import { damaged, PlainReader, type Plain } from '../../lib/plain.ts';
+import {
+  digestsPlain,
+  logPlain,
+  outcomeFilesPlain,
+  readDigests,
+  readLogRef,
+  readOutcomeFiles,
+} from './files.ts';
+import type { MemoryTaken } from '../state/state.ts';
+import type { Beginning, Outcome } from './types.ts';
+
+export function memoryPlain({ memoryUsed, memoryAsked = 0 }: MemoryTaken): Plain[] {
+  return memoryUsed === undefined ? [] : [memoryUsed, memoryAsked];
+}
+
+export function beginningPlain(beginning: Beginning | undefined): Plain {
+  return beginning === undefined ? null : [beginning.filesMs, beginning.beganMs];
+}
+
+/** Most modules have no values. */
+function valuesText(values: Outcome['values']): string {
+  for (const _name in values) return jsonText(values);
+  return '';
+}
+
+export function outcomePlain(outcome: Outcome): Plain {
+  const {
+    ok,
+    values,
+    error,
+    exitCode,
+    tail,
+    startedAt,
+    durationMs,
+    files,
+    valuesCut,
+    log,
+    digests,
+  } = outcome;
+  return [
+    ok,
+    valuesText(values),
+    error === null ? null : [error.code, error.message],
+    exitCode,
+    tail,
+    startedAt,
+    durationMs,
+    outcomeFilesPlain(files),
+    valuesCut === true,
+    logPlain(log),
+    digestsPlain(digests),
+    ...lastPlain(outcome),
+  ];
+}
+
+/** Up to the last that there is. */
+function lastPlain(outcome: Outcome): Plain[] {
+  const { beginning, names, memoryUsed } = outcome;
+  const isNamed = names !== undefined || memoryUsed !== undefined;
+  return [
+    ...(beginning !== undefined || isNamed ? [beginningPlain(beginning)] : []),
+    ...(isNamed ? [names === undefined ? null : sortedPairs(names)] : []),
+    ...memoryPlain(outcome),
+  ];
+}
+
+function sortedPairs(texts: Readonly<Record<string, string>>): Plain {
+  return Object.keys(texts)
+    .sort()
+    .flatMap((name) => [name, texts[name]!]);
+}
+
+export function readMemory(reader: PlainReader): MemoryTaken {
+  return reader.remaining === 0 ? {} : { memoryUsed: reader.count(), memoryAsked: reader.count() };
+}
+
+export function readBeginning(reader: PlainReader): Beginning | undefined {
+  const plain = reader.listOrNull();
+  if (plain === null) return undefined;
+  const times = new PlainReader(plain, 'beginning of an execution');
+  const beginning = { filesMs: times.number(), beganMs: times.number() };
+  times.end();
+  return beginning;
+}
+
+export function readOutcome(reader: PlainReader): Outcome {
+  const ok = reader.flag();
+  const values = readValues(reader.text());
+  const error = reader.listOrNull();
+  const exitCode = reader.numberOrNull();
+  const tail = reader.text();
+  const startedAt = reader.number();
+  const durationMs = reader.number();
+  const files = readOutcomeFiles(reader.listOrNull());
+  const valuesCut = reader.flag();
+  const log = readLogRef(reader.listOrNull());
+  const digests = readDigests(reader.listOrNull());
+  const beginning = reader.remaining === 0 ? undefined : readBeginning(reader);
+  const names = reader.remaining === 0 ? null : reader.listOrNull();
+  const memory = readMemory(reader);
+  reader.end();
+  return {
+    ok,
+    values,
+    error: error === null ? null : readError(new PlainReader(error, 'error')),
+    exitCode,
+    tail,
+    startedAt,
+    durationMs,
+    ...(files === undefined ? {} : { files }),
+    ...(valuesCut ? { valuesCut } : {}),
+    ...(log === null ? {} : { log }),
+    ...(digests === undefined ? {} : { digests }),
+    ...(names === null ? {} : { names: readNames(names) }),
+    ...(beginning === undefined ? {} : { beginning }),
+    ...memory,
+  };
+}
+
+function readNames(plain: readonly Plain[]): Record<string, string> {
+  const reader = new PlainReader(plain, 'names of files');
+  const names: [string, string][] = [];
+  while (reader.remaining > 0) names.push([reader.text(), reader.text()]);
+  return Object.fromEntries(names);
+}
+
+function readValues(text: string): Outcome['values'] {
+  if (text === '') return {};
+  const values = new PlainReader([text], 'values').json();
+  if (typeof values !== 'object' || values === null || Array.isArray(values))
+    throw damaged('values are no record');
+  return values as Outcome['values'];
+}
+
+function readError(reader: PlainReader): { code: string; message: string } {
+  const error = { code: reader.text(), message: reader.text() };
+  reader.end();
+  return error;
+}

@@ -1,0 +1,208 @@
+/**
+ * The reducer's check of declared records (`src/records`): lengths, ranges, counts. What several fields have to do with
+ * each other is said where the record is used. Each shape is compiled once into one closure.
+ */
+import type { ErrorCode } from '../../../errors.ts';
+import { jsonProblem, jsonText } from '../../lib/json-text.ts';
+import type {
+  AnyShape,
+  FieldsShape,
+  Infer,
+  NumberShape,
+  TextMapShape,
+  TextShape,
+} from '../../../records/shape.ts';
+import { NAME_LENGTH_MAX, SPEC_TEXT_LENGTH_MAX } from './limits.ts';
+
+/** Why a specification cannot become a run. */
+export class Problem extends Error {
+  readonly code: ErrorCode;
+
+  constructor(code: ErrorCode, message: string) {
+    super(message);
+    this.code = code;
+  }
+}
+
+/** Sees all texts of a specification, so that their sum has a limit, too. */
+export class TextCheck {
+  /** Characters so far. */
+  length = 0;
+
+  /** @throws Problem */
+  text(value: string, lengthMax: number, what: string, of = ''): void {
+    if (value.length > lengthMax)
+      throw new Problem(
+        'REQUEST_TOO_LARGE',
+        `${what}${of} has ${value.length} characters, at most ${lengthMax} are allowed`,
+      );
+    if (!value.isWellFormed())
+      throw new Problem('PIPELINE_INVALID', `${what}${of} holds half of a surrogate pair`);
+    this.length += value.length;
+    if (this.length > SPEC_TEXT_LENGTH_MAX)
+      throw new Problem(
+        'REQUEST_TOO_LARGE',
+        `the run has more than ${SPEC_TEXT_LENGTH_MAX} characters of text`,
+      );
+  }
+}
+
+/** @param of ` of module NAME`, for messages. @throws Problem */
+export type RecordCheck<T> = (value: T, texts: TextCheck, of: string) => void;
+
+/** @param path what people call the record, '' for one whose fields speak for themselves. */
+export function checkOf<S extends FieldsShape>(shape: S, path = ''): RecordCheck<Infer<S>> {
+  return compile(shape, path) as RecordCheck<Infer<S>>;
+}
+
+/** Whether a record can be kept, for whoever has no use for the reason. */
+export function fitOf<S extends FieldsShape>(shape: S): (value: Infer<S>) => boolean {
+  const check = checkOf(shape);
+  return (value) => {
+    try {
+      check(value, new TextCheck(), '');
+      return true;
+    } catch (error) {
+      if (error instanceof Problem) return false;
+      throw error;
+    }
+  };
+}
+
+/** Fields that people write in another way; '' for those that only hold others together. */
+const written: Readonly<Record<string, string>> = {
+  action: '',
+  files: '',
+  hedgeFactor: 'hedge.factor',
+  parallelMax: 'max-parallel',
+  policy: '',
+  source: '',
+};
+
+/** Fields are told as people write them: `retry.backoff`, not `retry.backoffMs`. */
+function inside(path: string, name: string): string {
+  const word = written[name] ?? name.replace(/Ms$/, '');
+  return path === '' || word === '' ? path + word : `${path}.${word}`;
+}
+
+function compile(shape: AnyShape, path: string): RecordCheck<any> {
+  switch (shape.kind) {
+    case 'text':
+      return textCheck(shape, path);
+    case 'number':
+      return numberCheck(shape, path);
+    case 'flag':
+    case 'mark':
+      return () => {};
+    case 'choice':
+      return (value, _texts, of) => {
+        if (!shape.words.includes(value))
+          throw new Problem(
+            'PIPELINE_INVALID',
+            `${path}${of} is none of ${shape.words.join(', ')}`,
+          );
+      };
+    case 'jsonList':
+      return (value: readonly unknown[], texts, of) => {
+        countCheck(value.length, shape.countMax, path, of);
+        const problem = jsonProblem(value);
+        if (problem !== undefined)
+          throw new Problem('PIPELINE_INVALID', `${path}${of}: ${problem}`);
+        texts.text(jsonText(value), SPEC_TEXT_LENGTH_MAX, path, of);
+      };
+    case 'textMap':
+      return textMapCheck(shape, path);
+    case 'byHand':
+      throw new TypeError(`${path} has a form on the wire only`);
+    case 'values':
+    case 'list': {
+      const item = compile(shape.item, path);
+      return (value: readonly unknown[], texts, of) => {
+        countCheck(value.length, shape.countMax, path, of);
+        for (const one of value) item(one, texts, of);
+      };
+    }
+    case 'optional':
+    case 'added': {
+      const inner = compile(shape.shape, path);
+      return (value, texts, of) => {
+        if (value !== undefined && value !== null) inner(value, texts, of);
+      };
+    }
+    case 'struct': {
+      const fields = Object.entries(shape.fields).map(
+        ([name, field]) => [name, compile(field, inside(path, name))] as const,
+      );
+      return (value, texts, of) => {
+        for (const [name, check] of fields) check(value[name], texts, of);
+      };
+    }
+    case 'union': {
+      const variants = new Map(
+        Object.entries(shape.variants).map(([type, variant]) => [type, compile(variant, path)]),
+      );
+      return (value, texts, of) => {
+        const check = variants.get(value.type);
+        if (check === undefined)
+          throw new Problem('PIPELINE_INVALID', `${path}${of} is of an unknown kind`);
+        check(value, texts, of);
+      };
+    }
+    case 'either': {
+      const [first, second] = [compile(shape.shapes[0], path), compile(shape.shapes[1], path)];
+      return (value, texts, of) =>
+        shape.key in value ? first(value, texts, of) : second(value, texts, of);
+    }
+  }
+}
+
+function countCheck(count: number, countMax: number, path: string, of: string): void {
+  if (count > countMax)
+    throw new Problem(
+      'LIMIT_EXCEEDED',
+      `${path}${of} has ${count} entries, at most ${countMax} are allowed`,
+    );
+}
+
+function textCheck({ min, max, pattern }: TextShape, path: string): RecordCheck<string> {
+  return (value, texts, of) => {
+    if (value.length < min) throw new Problem('PIPELINE_INVALID', `${path}${of} is empty`);
+    texts.text(value, max, path, of);
+    if (pattern !== undefined && !pattern.test(value))
+      throw new Problem(
+        'PIPELINE_INVALID',
+        `${path}${of} is ${JSON.stringify(value)}, which does not fit ${pattern.source}`,
+      );
+  };
+}
+
+function numberCheck(shape: NumberShape, path: string): RecordCheck<number> {
+  const { min, max, whole, or } = shape;
+  return (value, _texts, of) => {
+    if (value === or) return;
+    // Also refuses NaN.
+    if (!(value >= min && value <= max))
+      throw new Problem(
+        'PIPELINE_INVALID',
+        `${path}${of} is ${value}, allowed are ${or === undefined ? '' : `${or} and `}${min} to ${max}`,
+      );
+    if (whole && !Number.isInteger(value))
+      throw new Problem('PIPELINE_INVALID', `${path}${of} is not a whole number`);
+  };
+}
+
+function textMapCheck(
+  { value, countMax, nameMin }: TextMapShape,
+  path: string,
+): RecordCheck<Readonly<Record<string, string>>> {
+  const check = textCheck(value, path);
+  const name = textCheck({ kind: 'text', min: nameMin, max: NAME_LENGTH_MAX }, `a name in ${path}`);
+  return (record, texts, of) => {
+    const keys = Object.keys(record);
+    countCheck(keys.length, countMax, path, of);
+    for (const key of keys) {
+      name(key, texts, of);
+      check(record[key]!, texts, ` ${key}${of}`);
+    }
+  };
+}

@@ -1,0 +1,82 @@
+/**
+ * Plain form of declared records (`src/records`), which snapshots and hashes are made of: positional, words as themselves,
+ * records with names that users chose as JSON text.
+ */
+import { jsonText } from '../../lib/json-text.ts';
+import { PlainReader, damaged, type Plain } from '../../lib/plain.ts';
+import { positional, type Form, type Item, type Positional } from '../../../records/positional.ts';
+import type { FieldsShape, Infer } from '../../../records/shape.ts';
+
+export interface RecordPlain<T> extends Positional<T, PlainReader> {
+  readonly fields: (value: T) => Plain[];
+}
+
+/** @param what names the record in messages about damage. */
+export function plainOf<S extends FieldsShape>(shape: S, what: string): RecordPlain<Infer<S>> {
+  return positional(plain, shape, what) as RecordPlain<Infer<S>>;
+}
+
+const same = (value: Plain): Plain => value;
+
+const plain: Form<PlainReader> = {
+  saysWhich: true,
+  list: (reader, what) => new PlainReader(reader.list(), what),
+  lists: (reader, what) => reader.list().map((one) => new PlainReader(one, what)),
+  listOrNull: (reader, what) => {
+    const list = reader.listOrNull();
+    return list === null ? null : new PlainReader(list, what);
+  },
+  value: (shape, what): Item<PlainReader> => {
+    switch (shape.kind) {
+      case 'text':
+        return { write: same, read: (reader) => reader.text() };
+      case 'number':
+        return shape.whole
+          ? { write: same, read: (reader) => reader.count() }
+          : { write: same, read: (reader) => reader.number() };
+      case 'flag':
+        return { write: same, read: (reader) => reader.flag() };
+      case 'choice':
+        return { write: same, read: (reader) => oneOf(shape.words, reader.text(), what) };
+      case 'jsonList':
+        return { write: jsonText, read: (reader) => jsonListOf(reader.json(), what) };
+      case 'textMap':
+        return { write: recordText, read: readRecord };
+      case 'byHand':
+        throw new TypeError(`${what} has a form on the wire only`);
+    }
+  },
+};
+
+function oneOf(words: readonly string[], word: string, what: string): string {
+  if (!words.includes(word)) throw damaged(`${what}: ${JSON.stringify(word.slice(0, 100))}`);
+  return word;
+}
+
+function jsonListOf(value: unknown, what: string): readonly unknown[] {
+  if (!Array.isArray(value)) throw damaged(`${what}: expected a list of JSON values`);
+  return value;
+}
+
+/** '' for an empty one, which most are. */
+export function recordText(record: Readonly<Record<string, unknown>>): string {
+  for (const _key in record) return jsonText(record);
+  return '';
+}
+
+export function readRecord(reader: PlainReader): Readonly<Record<string, unknown>> {
+  const text = reader.text();
+  if (text === '') return {};
+  const value = new PlainReader([text], 'record').json();
+  if (typeof value !== 'object' || value === null || Array.isArray(value))
+    throw damaged('a record of the spec is none');
+  return value as Record<string, unknown>;
+}
+
+export function textsOf(list: readonly Plain[]): string[] {
+  return list.map((item) => {
+    if (typeof item !== 'string')
+      throw damaged('a list of the spec holds something else than text');
+    return item;
+  });
+}

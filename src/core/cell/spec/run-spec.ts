@@ -1,0 +1,222 @@
+/**
+ * The reducer's own check of a spec. src/pipeline has checked it before with better messages; this one keeps the state
+ * sound whatever a peer proposes: in range, bounded, acyclic, and nothing in it that would change on the wire.
+ */
+import type { ErrorCode } from '../../../errors.ts';
+import { bundleBlob, inputsProblem } from './files.ts';
+import { foreachProblem, itemNameProblem } from './foreach-spec.ts';
+import { isOwnKey } from '../rules/foreach.ts';
+import { jsonProblem, jsonText } from '../../lib/json-text.ts';
+import { drained, type Slice } from '../../lib/slice.ts';
+import { moduleTemplate } from '../../../records/module.ts';
+import { runRest } from '../../../records/run.ts';
+import {
+  ENTRIES_PER_RECORD_MAX,
+  ENV_VALUE_LENGTH_MAX,
+  MODULES_PER_RUN_MAX,
+  NAME_LENGTH_MAX,
+  NEEDS_PER_MODULE_MAX,
+  NEEDS_PER_RUN_MAX,
+  SPEC_TEXT_LENGTH_MAX,
+} from './limits.ts';
+import { childrenInSlices, orderInSlices, type Children } from './needs.ts';
+import { checkOf, Problem, TextCheck } from './record-check.ts';
+import type { ModuleFiles, ModulePolicy, ModuleSpec, RunSpec } from './types.ts';
+
+/** Steps (`Slice`) for the check of a module, and characters of its text that cost one more. */
+const MODULE_STEPS = 50;
+const TEXT_PER_STEP = 64;
+
+export interface SpecProblem {
+  readonly code: ErrorCode;
+  readonly message: string;
+}
+
+const moduleCheck = checkOf(moduleTemplate);
+const restCheck = checkOf(runRest);
+
+/** Counts what has been seen of a run. */
+class SpecCheck extends TextCheck {
+  needs = 0;
+  readonly #modules: number;
+  /** Per module: one more than the last one that was seen to need it. */
+  readonly #neededBy: Int32Array;
+
+  constructor(modules: number) {
+    super();
+    this.#modules = modules;
+    this.#neededBy = new Int32Array(Math.min(modules, MODULES_PER_RUN_MAX));
+  }
+
+  name(value: string, what: string): void {
+    if (value === '') throw new Problem('PIPELINE_INVALID', `${what} is empty`);
+    this.text(value, NAME_LENGTH_MAX, what);
+  }
+
+  record(values: Readonly<Record<string, string>>, lengthMax: number, what: string): void {
+    const keys = Object.keys(values);
+    if (keys.length > ENTRIES_PER_RECORD_MAX)
+      throw new Problem(
+        'LIMIT_EXCEEDED',
+        `${what} has more than ${ENTRIES_PER_RECORD_MAX} entries`,
+      );
+    for (const key of keys) {
+      this.name(key, `a name in ${what}`);
+      this.text(values[key]!, lengthMax, `${what} ${key}`);
+    }
+  }
+
+  /** A blob goes by its own name: whoever has a bundle of that name in memory has these bytes. */
+  bundles(bundles: RunSpec['bundles']): void {
+    const names = Object.keys(bundles);
+    if (names.length > ENTRIES_PER_RECORD_MAX)
+      throw new Problem(
+        'LIMIT_EXCEEDED',
+        `the run has more than ${ENTRIES_PER_RECORD_MAX} bundles`,
+      );
+    for (const name of names) {
+      this.name(name, 'the name of a bundle');
+      const bundle = bundles[name]!;
+      if (typeof bundle === 'string') {
+        this.text(bundle, SPEC_TEXT_LENGTH_MAX, `bundle ${name}`);
+        continue;
+      }
+      const blob = bundleBlob(bundles, name);
+      if (blob === undefined || blob.kind !== 'file' || blob.count !== 1 || blob.cid !== name)
+        throw new Problem(
+          'PIPELINE_INVALID',
+          `bundle ${name} is neither a text nor the blob of that name`,
+        );
+    }
+  }
+
+  *needsOf({ name, needs }: ModuleSpec, index: number, slice: Slice): Generator<undefined, void> {
+    this.needs += needs.length;
+    if (needs.length > NEEDS_PER_MODULE_MAX || this.needs > NEEDS_PER_RUN_MAX) {
+      throw new Problem(
+        'LIMIT_EXCEEDED',
+        `module ${name}: more than ${NEEDS_PER_MODULE_MAX} needs, or ${NEEDS_PER_RUN_MAX} in the run`,
+      );
+    }
+    let twice = false;
+    for (const need of needs) {
+      if (!Number.isInteger(need) || need < 0 || need >= this.#modules)
+        throw new Problem(
+          'PIPELINE_INVALID',
+          `module ${name} needs module number ${need}, which does not exist`,
+        );
+      twice ||= this.#neededBy[need] === index + 1;
+      this.#neededBy[need] = index + 1;
+      if (slice.spent(1)) yield undefined;
+    }
+    if (twice) throw new Problem('PIPELINE_INVALID', `module ${name} names a need twice`);
+  }
+}
+
+/** What the fields of one module have to do with each other. */
+function contradictionIn(module: ModuleSpec): string {
+  const { action, policy, effectful, cache, checkpoint, files } = module;
+  if (action.type === 'registered') {
+    if (cache === true) return 'cannot be cached: nobody knows the code of a registered function';
+    if (checkpoint !== undefined) return 'has a checkpoint, which a registered function has not';
+    if (files !== undefined) return 'has files, which registered functions cannot have';
+  }
+  if (cache === true && effectful) return 'is effectful: a result cannot stand for its execution';
+  if (checkpoint !== undefined && !isFolder(checkpoint.folder))
+    return `has a checkpoint in ${JSON.stringify(checkpoint.folder)}, which is no folder below the work folder`;
+  if (checkpoint !== undefined && !Number.isInteger(checkpoint.everyMs))
+    return 'has a pause between checkpoints that is not whole milliseconds';
+  if (files !== undefined && hasNameTwice(files)) return 'names an input or an output twice';
+  return policy === undefined ? '' : contradictionOf(policy, effectful);
+}
+
+function contradictionOf({ limits, hedgeFactor }: ModulePolicy, effectful: boolean): string {
+  if (limits.some(({ key }) => isOwnKey(key)))
+    return 'has a limit whose key begins with a control character';
+  if (limits.length > 1 && new Set(limits.map(({ key }) => key)).size !== limits.length)
+    return 'names a limit twice';
+  if (hedgeFactor === 0) return '';
+  if (effectful) return 'is effectful: it cannot be hedged';
+  return limits.length > 0 ? 'has a mutex or a limit: it cannot be hedged' : '';
+}
+
+function isFolder(folder: string): boolean {
+  const parts = folder.split('/');
+  return !/[\\\0]/.test(folder) && !parts.some((part) => ['', '.', '..'].includes(part));
+}
+
+function hasNameTwice({ inputs, outputs }: ModuleFiles): boolean {
+  // Files of several modules may go into one folder.
+  const gathered = inputs.filter((input) => 'module' in input).map(({ variable }) => variable);
+  const others = inputs.filter((input) => !('module' in input)).map(({ variable }) => variable);
+  const variables = [...new Set(gathered), ...others];
+  const names = new Set([
+    ...variables.map((variable) => `input ${variable}`),
+    ...outputs.map(({ name }) => `output ${name}`),
+  ]);
+  return names.size !== variables.length + outputs.length;
+}
+
+function* checkAll(spec: RunSpec, slice: Slice): Generator<undefined, Children> {
+  const check = new SpecCheck(spec.modules.length);
+  check.name(spec.name, 'the name of the pipeline');
+  if (spec.modules.length === 0) throw new Problem('PIPELINE_INVALID', 'the run has no modules');
+  if (spec.modules.length > MODULES_PER_RUN_MAX)
+    throw new Problem(
+      'LIMIT_EXCEEDED',
+      `the run has ${spec.modules.length} modules, at most ${MODULES_PER_RUN_MAX} are allowed`,
+    );
+  const problem = jsonProblem(spec.params);
+  if (problem !== undefined) throw new Problem('PARAM_INVALID', `params: ${problem}`);
+  check.text(jsonText(spec.params), SPEC_TEXT_LENGTH_MAX, 'params');
+  check.record(spec.env, ENV_VALUE_LENGTH_MAX, 'env');
+  check.bundles(spec.bundles);
+  restCheck(spec, check, '');
+  if (spec.concurrency?.cancelInProgress === true && spec.concurrency.queue === 'max')
+    throw new Problem(
+      'PIPELINE_INVALID',
+      'concurrency cancels what is under way, so nothing can wait in its queue',
+    );
+  const names = new Set<string>();
+  for (const [index, module] of spec.modules.entries()) {
+    check.name(module.name, 'the name of a module');
+    yield* check.needsOf(module, index, slice);
+    const before = check.length;
+    moduleCheck(module, check, ` of module ${module.name}`);
+    const contradiction = contradictionIn(module);
+    if (contradiction !== '')
+      throw new Problem('PIPELINE_INVALID', `module ${module.name} ${contradiction}`);
+    const wrong = inputsProblem(spec, module) || foreachProblem(spec, module);
+    if (wrong !== '') throw new Problem('PIPELINE_INVALID', wrong);
+    if (names.has(module.name))
+      throw new Problem('PIPELINE_INVALID', `two modules are named ${module.name}`);
+    names.add(module.name);
+    if (slice.spent(MODULE_STEPS + (check.length - before) / TEXT_PER_STEP)) yield undefined;
+  }
+  const clash = itemNameProblem(spec.modules);
+  if (clash !== '') throw new Problem('PIPELINE_INVALID', clash);
+  const children = yield* childrenInSlices(spec.modules, slice);
+  const order = yield* orderInSlices(spec.modules, slice, children);
+  if (order.length !== spec.modules.length)
+    throw new Problem('PIPELINE_INVALID', 'the needs form a cycle');
+  return children;
+}
+
+/** @returns why this spec cannot become a run, or undefined. */
+export function specProblem(spec: RunSpec): SpecProblem | undefined {
+  const checked = drained((slice) => checkInSlices(spec, slice));
+  return 'code' in checked ? checked : undefined;
+}
+
+/** @returns who needs whom, which the check finds out anyway, or why this spec cannot become a run. */
+export function* checkInSlices(
+  spec: RunSpec,
+  slice: Slice,
+): Generator<undefined, SpecProblem | Children> {
+  try {
+    return yield* checkAll(spec, slice);
+  } catch (error) {
+    if (error instanceof Problem) return { code: error.code, message: error.message };
+    throw error;
+  }
+}

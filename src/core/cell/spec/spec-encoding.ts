@@ -1,0 +1,72 @@
+/** The plain form of a spec: positional, so that its hash and its bytes do not depend on the order of keys. */
+import { PlainReader, damaged, type Plain } from '../../lib/plain.ts';
+import type { Slice } from '../../lib/slice.ts';
+import { moduleSummary, moduleTemplate } from '../../../records/module.ts';
+import { runRest } from '../../../records/run.ts';
+import { plainOf, readRecord, recordText } from './record-encoding.ts';
+import { summaryModule } from '../state/run-record.ts';
+import type { ModuleSpec, RunSpec } from './types.ts';
+
+const template = plainOf(moduleTemplate, 'module spec');
+const summaryPlain = plainOf(moduleSummary, 'module summary');
+const restPlain = plainOf(runRest, 'spec');
+
+/** Steps (`Slice`) for the plain form of a module. */
+const MODULE_STEPS = 20;
+
+/** @param summary the spec of a finished run, of which only names, needs and parameters are left. */
+export function* specPlain(
+  spec: RunSpec,
+  summary: boolean,
+  slice: Slice,
+): Generator<undefined, Plain> {
+  const modules: Plain[] = [];
+  for (const module of spec.modules) {
+    modules.push([
+      module.name,
+      module.needs,
+      ...(summary ? summaryPlain : template).fields(module),
+    ]);
+    if (slice.spent(MODULE_STEPS)) yield undefined;
+  }
+  return [
+    spec.name,
+    recordText(spec.params),
+    recordText(spec.env),
+    recordText(spec.bundles),
+    modules,
+    ...restPlain.fields(spec),
+  ];
+}
+
+/** @throws SkeinError LOG_DAMAGED. The values are still to be checked with `specProblem`. */
+export function readSpec(plain: Plain, summary: boolean): RunSpec {
+  const reader = new PlainReader(plain, 'spec');
+  const name = reader.text();
+  const params = readRecord(reader) as RunSpec['params'];
+  const env = readRecord(reader) as RunSpec['env'];
+  const bundles = readRecord(reader) as RunSpec['bundles'];
+  const modules = reader
+    .list()
+    .map((item) => readModule(new PlainReader(item, 'module spec'), summary));
+  const rest = restPlain.read(reader);
+  reader.end();
+  return { name, params, env, bundles, modules, ...rest };
+}
+
+function readModule(reader: PlainReader, summary: boolean): ModuleSpec {
+  const name = reader.text();
+  const needs = numbers(reader.list());
+  const module = summary
+    ? summaryModule(name, needs, summaryPlain.read(reader))
+    : { name, needs, ...template.read(reader) };
+  reader.end();
+  return module;
+}
+
+function numbers(list: readonly Plain[]): number[] {
+  return list.map((item) => {
+    if (typeof item !== 'number') throw damaged('needs are not numbers');
+    return item;
+  });
+}

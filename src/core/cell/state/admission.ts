@@ -1,0 +1,40 @@
+/** What stands between a ready module and a claim, whatever the node: pauses, the limits of its run and its own. */
+import { mutant } from '../../lib/mutants.ts';
+import { liveClaims } from './accessors.ts';
+import { aheadOf } from '../rules/groups.ts';
+import { runPolicy } from '../spec/policy.ts';
+import { waitsWithGroup, yieldProblem } from './remote-executions.ts';
+import { fullLimit } from './permits.ts';
+import type { CellState, ModuleRecord, RunRecord } from './state.ts';
+
+/** Nothing may be claimed now. */
+export function queueIsPaused(state: CellState): boolean {
+  return state.queuePaused !== null && !mutant(state.hooks, 'queue-pause-ignored');
+}
+
+/**
+ * Why modules of this run may not be claimed now, whichever they are; '' when they may.
+ * @param pending claims that the state does not know of yet, for the planner.
+ */
+export function runProblem(state: CellState, run: RunRecord, pending = 0): string {
+  if (run.paused !== null && !mutant(state.hooks, 'run-pause-ignored')) return 'the run is paused';
+  if (aheadOf(state, run) !== undefined) return 'the run waits for another one of its group';
+  const { parallelMax } = runPolicy(run.spec);
+  if (
+    parallelMax > 0 &&
+    liveClaims(run) + pending >= parallelMax &&
+    !mutant(state.hooks, 'parallel-ignored')
+  )
+    return `the run executes ${parallelMax} modules already`;
+  if (waitsWithGroup(state, run)) return 'another cell may have a run of its group';
+  return yieldProblem(state, run);
+}
+
+/** Why a ready module is not to be claimed by any node now, or ''. */
+export function admissionProblem(state: CellState, module: ModuleRecord): string {
+  if (queueIsPaused(state)) return 'the queue is paused';
+  const problem = runProblem(state, module.run);
+  if (problem !== '') return problem;
+  const full = fullLimit(state, module);
+  return full === undefined ? '' : `limit ${full.key} has no room`;
+}

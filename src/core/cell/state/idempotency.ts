@@ -1,0 +1,46 @@
+/**
+ * Derives `SKEIN_IDEMPOTENCY_KEY` from the request instead of the run. The key is therefore the same
+ * after a takeover, and in the duplicate runs that two sides of a partition made of one request.
+ */
+import { Hasher } from '../../lib/hash.ts';
+import { jsonText } from '../../lib/json-text.ts';
+import { mutant } from '../../lib/mutants.ts';
+import { moduleName } from './accessors.ts';
+import { paramsThatCount } from '../spec/files.ts';
+import { hashItem } from '../rules/foreach.ts';
+import { inputsHashOfModule } from './inputs.ts';
+import { TABLES_LEVEL } from '../spec/level.ts';
+import { declaredParams } from '../spec/source.ts';
+import type { CellState, ModuleRecord, RunRecord } from './state.ts';
+
+const requestDigests = new WeakMap<RunRecord, string>();
+
+/** @returns undefined in a cell of an earlier level, where the worker uses `legacyKey`. */
+export function idempotencyKeyOf(state: CellState, module: ModuleRecord): string | undefined {
+  const { run } = module;
+  if (state.level < TABLES_LEVEL || mutant(state.hooks, 'key-from-run-id')) return undefined;
+  const name = moduleName(module);
+  if (run.legacyKeyPrefix !== '')
+    return legacyKey(run.legacyKeyPrefix, name, inputsHashOfModule(state, module));
+  if (module.item === -1) return `${requestDigest(run)}/${name}`;
+  // Two sides may have computed different lists, and a service must not mistake one item for another.
+  const hasher = new Hasher().text(requestDigest(run));
+  hashItem(hasher, module);
+  return `${hasher.hex()}/${name}`;
+}
+
+/** The key as versions before `TABLES_LEVEL` compute it. */
+export function legacyKey(runId: string, module: string, inputsHash: string): string {
+  return `${runId}/${module}/${inputsHash}`;
+}
+
+/** Name and parameters count because a request key may be used for other work once it is forgotten. */
+function requestDigest(run: RunRecord): string {
+  let digest = requestDigests.get(run);
+  if (digest === undefined) {
+    const params = jsonText(paramsThatCount(declaredParams(run.spec.params)));
+    digest = new Hasher().text(run.requestKey).text(run.spec.name).text(params).hex();
+    requestDigests.set(run, digest);
+  }
+  return digest;
+}

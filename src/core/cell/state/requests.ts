@@ -1,0 +1,280 @@
+/**
+ * Which Submits were seen: request keys (PROTOCOL §6) and the parts of Submits that are not whole yet. A key that fell
+ * out of the table must not make a second run, so keys older than the table goes back are refused as KEY_EXPIRED.
+ *
+ * How far it goes back is told in the time of the keys, which is their makers', and the time of the log has no part in it:
+ * one leader whose clock was a month ahead would leave the cell refusing every client for that month, and one whose clock
+ * was a month behind would have requests forgotten that are seconds old.
+ */
+import { uuidV7Time } from '../../lib/uuid-v7.ts';
+import type { RunNumber } from '../../lib/ids.ts';
+import { mutant } from '../../lib/mutants.ts';
+import {
+  LARGE_MERGE_LEVEL,
+  MERGE_CHUNK_BYTES_MAX,
+  PARTS_PER_MERGE_CHUNK_MAX,
+  PARTS_PER_SUBMIT_MAX,
+  PART_BYTES_MAX,
+  REQUEST_KEYS_MAX,
+  REQUEST_KEY_LENGTH_MAX,
+  SUBMIT_BYTES_MAX,
+  UNFINISHED_AGE_MAX_MS,
+  UNFINISHED_BYTES_MAX,
+  UNFINISHED_SUBMITS_MAX,
+} from '../spec/limits.ts';
+import { forgetHome, numberOf, publicIdOf, type Home } from './lineage.ts';
+import { refuse } from '../spec/reply.ts';
+import { runIdOf } from '../spec/run-id.ts';
+import { isRunFinal, type CellState, type RequestEntry, type RunRecord } from './state.ts';
+import type { Command, Reply } from '../spec/types.ts';
+
+/** The stored answer for this key, a refusal, or undefined when the key is new. */
+export function answerForKey(state: CellState, key: string): Reply | undefined {
+  if (key === '' || key.length > REQUEST_KEY_LENGTH_MAX || !key.isWellFormed()) {
+    return refuse('REQUEST_INVALID', `a request key has 1 to ${REQUEST_KEY_LENGTH_MAX} characters`);
+  }
+  const entry = state.requests.get(key);
+  if (entry !== undefined && !mutant(state.hooks, 'dedupe-off'))
+    return { type: 'run', run: entry.run, runId: entry.runId, duplicate: true };
+  const madeAt = uuidV7Time(key);
+  if (madeAt !== undefined && madeAt < state.requestHorizon) {
+    return refuse(
+      'KEY_EXPIRED',
+      'this request key is older than the table of request keys goes back',
+    );
+  }
+  return undefined;
+}
+
+export function rememberKey(state: CellState, key: string, run: RunNumber): void {
+  state.requests.set(key, {
+    run,
+    runId: state.runs.get(run)!.runId,
+    at: state.now,
+    time: timeOfKey(key, state.now),
+  });
+  forgetKeys(state);
+}
+
+/** What a request has led to in another cell. */
+export interface ForeignRequest extends Home {
+  readonly key: string;
+  readonly at: number;
+  /** Whether that cell still has the run. */
+  readonly isKept: boolean;
+}
+
+/**
+ * The runs that another cell made for these keys. A key that is known here keeps its run, and a run that has yet to come
+ * brings its own.
+ */
+export function rememberForeignKeys(
+  state: CellState,
+  requests: readonly ForeignRequest[],
+  horizon: number,
+): void {
+  for (const { key, cell, number, at, isKept } of requests) {
+    const home = { cell, number };
+    const run = numberOf(state, home);
+    if (state.requests.has(key) || key.length > REQUEST_KEY_LENGTH_MAX) continue;
+    if (run === undefined && isKept) continue;
+    const entry = run === undefined ? { key, run: 0, at, home } : { key, run, at };
+    state.requests.set(key, requestEntry(state, entry));
+  }
+  state.requestHorizon = Math.max(state.requestHorizon, horizon);
+  forgetKeys(state);
+}
+
+/** A run that came from elsewhere is what its key leads to from now on. */
+export function rememberRunOf(
+  state: CellState,
+  { requestKey: key, number, submittedAt }: RunRecord,
+): void {
+  const known = state.requests.get(key);
+  state.requests.set(key, requestEntry(state, { key, run: number, at: known?.at ?? submittedAt }));
+  if (known !== undefined) forgetHome(state, known.run, key);
+  forgetKeys(state);
+}
+
+export function requestEntry(
+  state: CellState,
+  {
+    key,
+    run,
+    at,
+    home,
+  }: {
+    readonly key: string;
+    readonly run: RunNumber;
+    readonly at: number;
+    readonly home?: Home | undefined;
+  },
+): RequestEntry {
+  const runId = home === undefined ? publicIdOf(state, run) : runIdOf(home.cell, home.number);
+  return { run, ...(home === undefined ? {} : { home }), runId, at, time: timeOfKey(key, at) };
+}
+
+/** The run that this key has led to, if it is still known. */
+export function answeredRun(state: CellState, key: string): RunRecord | undefined {
+  return state.runs.get(state.requests.get(key)?.run ?? 0);
+}
+
+/**
+ * Over the limit, forgets the key with the oldest time, and the horizon moves behind it: whatever was forgotten is refused
+ * from then on, however wrong any clock was when the request came. A key from a clock that is ahead thus stays, instead
+ * of shutting out everybody else. The key of a live run stays: its owner may still be asking.
+ */
+export function forgetKeys(state: CellState): void {
+  const { requests } = state;
+  for (const oldest of oldestKeys(state, requests.size - REQUEST_KEYS_MAX)) {
+    const { run } = requests.get(oldest)!;
+    requests.delete(oldest);
+    forgetHome(state, run, oldest);
+    const madeAt = uuidV7Time(oldest);
+    if (madeAt !== undefined) state.requestHorizon = Math.max(state.requestHorizon, madeAt + 1);
+  }
+}
+
+function oldestKeys({ requests, runs }: CellState, count: number): string[] {
+  if (count <= 0) return [];
+  const isLive = ({ run }: RequestEntry): boolean => {
+    const record = runs.get(run);
+    return record !== undefined && !isRunFinal(record.phase);
+  };
+  if (count > 1)
+    return [...requests]
+      .filter(([, entry]) => !isLive(entry))
+      .sort(([, a], [, b]) => a.time - b.time)
+      .slice(0, count)
+      .map(([key]) => key);
+  let oldest: string | undefined;
+  let time = Infinity;
+  for (const [key, entry] of requests) {
+    if (entry.time >= time || isLive(entry)) continue;
+    oldest = key;
+    time = entry.time;
+  }
+  return oldest === undefined ? [] : [oldest];
+}
+
+/** What a key is forgotten by: the time in it, or when it was accepted if it has none. */
+export function timeOfKey(key: string, acceptedAt: number): number {
+  return uuidV7Time(key) ?? acceptedAt;
+}
+
+type SubmitPart = Extract<Command, { type: 'submitPart' }>;
+
+/** The parts that this one makes whole, without keeping it; undefined when some are missing, or more will come. */
+export function lastPartOf(
+  state: CellState,
+  { requestKey, part, parts, bytes }: SubmitPart,
+): readonly Uint8Array[] | undefined {
+  if (part !== parts - 1) return undefined;
+  const unfinished = state.unfinished.get(requestKey);
+  if (unfinished === undefined || unfinished.parts !== parts)
+    return parts === 1 ? [bytes] : undefined;
+  return allOf(unfinished.received.with(part, bytes));
+}
+
+/** Keeps one part. @returns `whole` when this was the last (see `lastPartOf`), else the answer to the part. */
+export function addPart(
+  state: CellState,
+  command: SubmitPart,
+  of: 'submit' | 'merge chunk' = 'submit',
+): 'whole' | { readonly reply: Reply } {
+  const { requestKey: key, part, parts, bytes } = command;
+  dropAbandoned(state);
+  const known = Number.isInteger(parts) && Number.isInteger(part);
+  if (!known || parts < 1 || part < 0 || part >= parts || bytes.length === 0) {
+    return {
+      reply: refuse('REQUEST_INVALID', `part ${part} of ${parts} with ${bytes.length} bytes`),
+    };
+  }
+  const mayBeLarge = of === 'merge chunk' && state.level >= LARGE_MERGE_LEVEL;
+  const partsMax = mayBeLarge ? PARTS_PER_MERGE_CHUNK_MAX : PARTS_PER_SUBMIT_MAX;
+  if (parts > partsMax || bytes.length > PART_BYTES_MAX) {
+    return {
+      reply: refuse(
+        'REQUEST_TOO_LARGE',
+        `a ${mayBeLarge ? of : 'submit'} has at most ${partsMax} parts of ${PART_BYTES_MAX} bytes`,
+      ),
+    };
+  }
+  if (state.unfinished.get(key)?.parts !== parts) dropUnfinished(state, key);
+  if (!state.unfinished.has(key)) {
+    // A leader appends one large chunk at a time, so an earlier one was abandoned.
+    if (isLarge(command))
+      for (const [other, unfinished] of state.unfinished)
+        if (isLarge(unfinished)) dropUnfinished(state, other);
+    if (state.unfinished.size >= UNFINISHED_SUBMITS_MAX)
+      return { reply: refuse('LIMIT_EXCEEDED', `${UNFINISHED_SUBMITS_MAX} submits are under way`) };
+    state.unfinished.set(key, {
+      parts,
+      received: Array.from({ length: parts }, () => undefined),
+      bytes: 0,
+      at: state.now,
+    });
+  }
+  return keepPart(state, command);
+}
+
+/** A merge chunk with more parts than any submit. It has a budget of its own, so that it does not keep submits out. */
+function isLarge({ parts }: { readonly parts: number }): boolean {
+  return parts > PARTS_PER_SUBMIT_MAX;
+}
+
+function keepPart(state: CellState, command: SubmitPart): 'whole' | { readonly reply: Reply } {
+  const { requestKey: key, part, parts, bytes } = command;
+  const unfinished = state.unfinished.get(key)!;
+  const growth = bytes.length - (unfinished.received[part]?.length ?? 0);
+  const [what, bytesMax] = isLarge(command)
+    ? ['merge chunk', MERGE_CHUNK_BYTES_MAX]
+    : ['submit', SUBMIT_BYTES_MAX];
+  if (unfinished.bytes + growth > bytesMax) {
+    dropUnfinished(state, key);
+    return { reply: refuse('REQUEST_TOO_LARGE', `a ${what} has at most ${bytesMax} bytes`) };
+  }
+  const largeBytes = [...state.unfinished.values()].find(isLarge)?.bytes ?? 0;
+  if (!isLarge(command) && state.unfinishedBytes - largeBytes + growth > UNFINISHED_BYTES_MAX) {
+    dropUnfinished(state, key);
+    return {
+      reply: refuse(
+        'LIMIT_EXCEEDED',
+        `submits under way hold more than ${UNFINISHED_BYTES_MAX} bytes`,
+      ),
+    };
+  }
+  unfinished.received[part] = bytes;
+  unfinished.bytes += growth;
+  unfinished.at = state.now;
+  state.unfinishedBytes += growth;
+  if (part !== parts - 1) return { reply: { type: 'ok' } };
+  const all = allOf(unfinished.received);
+  dropUnfinished(state, key);
+  return all === undefined
+    ? {
+        reply: refuse(
+          'REQUEST_INVALID',
+          'parts of this submit are missing: send all of them again',
+        ),
+      }
+    : 'whole';
+}
+
+function allOf(parts: readonly (Uint8Array | undefined)[]): readonly Uint8Array[] | undefined {
+  return parts.every((part) => part !== undefined) ? parts : undefined;
+}
+
+export function dropUnfinished(state: CellState, key: string): void {
+  const unfinished = state.unfinished.get(key);
+  if (unfinished === undefined) return;
+  state.unfinishedBytes -= unfinished.bytes;
+  state.unfinished.delete(key);
+}
+
+/** A client that died half-way leaves parts behind; at most UNFINISHED_SUBMITS_MAX are looked at. */
+function dropAbandoned(state: CellState): void {
+  for (const [key, { at }] of state.unfinished) {
+    if (at < state.now - UNFINISHED_AGE_MAX_MS) dropUnfinished(state, key);
+  }
+}

@@ -1,0 +1,269 @@
+/** Making a run record from a spec: at Submit and when a snapshot is restored. */
+import type { LogIndex, NodeId, RunNumber } from '../../lib/ids.ts';
+import { jsonText } from '../../lib/json-text.ts';
+import { drained, type Slice } from '../../lib/slice.ts';
+import { newFlow } from './conditions.ts';
+import { bundleBlobs } from '../spec/files.ts';
+import { requirementOf, anyRequires, type Requirement } from '../spec/matching.ts';
+import { restOf } from '../../../records/run.ts';
+import { wordsOf, type ModuleSummary, type ModuleWords } from '../../../records/module.ts';
+import { SUMMARY_WORDS_LENGTH_MAX } from '../spec/limits.ts';
+import { childrenOf, type Children } from '../spec/needs.ts';
+import { runIdOf, shortIdOf } from '../spec/run-id.ts';
+import type { Home } from './lineage.ts';
+import {
+  modulePhases,
+  phaseOrdinal,
+  type EarlierClaim,
+  type ModuleRecord,
+  type PastExecution,
+  type RunRecord,
+} from './state.ts';
+import type {
+  EarlierExecution,
+  ModuleAction,
+  ModuleSpec,
+  RetrySpec,
+  RunSpec,
+} from '../spec/types.ts';
+import { newWavesInSlices } from './waves.ts';
+
+/** Steps (`Slice`) for the record of a module. */
+const MODULE_STEPS = 60;
+
+/** All modules waiting or ready, nothing claimed. */
+export function newRun(
+  home: Home,
+  number: RunNumber,
+  spec: RunSpec,
+  requestKey: string,
+  at: number,
+  revision: LogIndex,
+): RunRecord {
+  return drained((slice) =>
+    newRunInSlices(
+      { home, number, spec, requestKey, at, revision },
+      childrenOf(spec.modules),
+      slice,
+    ),
+  );
+}
+
+export interface NewRun {
+  /** Where it was submitted. */
+  readonly home: Home;
+  readonly number: RunNumber;
+  readonly spec: RunSpec;
+  readonly requestKey: string;
+  /** When it is accepted. */
+  readonly at: number;
+  readonly revision: LogIndex;
+}
+
+export function* newRunInSlices(
+  { home, number, spec, requestKey, at, revision }: NewRun,
+  children: Children,
+  slice: Slice,
+): Generator<undefined, RunRecord> {
+  const requirements = new Map<string, Requirement>();
+  const modules: ModuleRecord[] = [];
+  const counts = new Int32Array(modulePhases.length);
+  const run: RunRecord = {
+    number,
+    runId: runIdOf(home.cell, home.number),
+    shortId: shortIdOf(home.cell, home.number),
+    spec,
+    summary: false,
+    requestKey,
+    source: null,
+    rerunOf: 0,
+    rerunOfId: '',
+    shared: false,
+    phase: 'queued',
+    submittedAt: at,
+    startedAt: 0,
+    finishedAt: 0,
+    reason: '',
+    paused: null,
+    pauses: null,
+    legacyKeyPrefix: '',
+    turn: 0,
+    deferred: null,
+    modules,
+    expansions: new Map(),
+    unconfirmed: new Set(),
+    ...children,
+    counts,
+    group: null,
+    flow: newFlow(spec.modules),
+    waves:
+      spec.policy?.barrier === 'wave'
+        ? yield* newWavesInSlices(spec.modules, children, slice)
+        : null,
+    remade: 0,
+    hedges: 0,
+    awaitingCopies: 0,
+    milliCpuUsed: 0,
+    raised: 0,
+    valuesBytes: 0,
+    tailsLength: 0,
+    revision,
+  };
+  for (const [index, module] of spec.modules.entries()) {
+    modules.push(newModule(run, index, module, shared(requirements, module)));
+    counts[phaseOrdinal[firstPhase(module)]]!++;
+    if (slice.spent(MODULE_STEPS)) yield undefined;
+  }
+  return run;
+}
+
+/** One with `foreach` waits until it is looked at what its list is, also without needs; one with `if` until it is judged. */
+function firstPhase(module: ModuleSpec): 'ready' | 'waiting' {
+  return module.needs.length === 0 && !isLookedAt(module) ? 'ready' : 'waiting';
+}
+
+/** What it waits for being there does not make it ready. */
+export function isLookedAt({ foreach, condition }: ModuleSpec): boolean {
+  return foreach !== undefined || condition !== undefined;
+}
+
+/** Equal requirements become one object, so that a run of 100,000 modules carries a handful. */
+export function shared(
+  known: Map<string, Requirement>,
+  module: Pick<ModuleSpec, 'requires' | 'action'>,
+): Requirement {
+  const requirement = requirementOf(module);
+  const before = known.get(requirement.key);
+  if (before !== undefined) return before;
+  known.set(requirement.key, requirement);
+  return requirement;
+}
+
+const noEarlier: readonly EarlierClaim[] = [];
+const noExecutions: readonly EarlierExecution[] = [];
+const noPast: readonly PastExecution[] = [];
+const noHolders: readonly NodeId[] = [];
+
+/** @param item of a `foreach`: it is ready, since what it needs is what the module with `foreach` needed. */
+export function newModule(
+  run: RunRecord,
+  index: number,
+  spec: ModuleSpec,
+  requirement: Requirement,
+  item?: { readonly template: number; readonly number: number },
+): ModuleRecord {
+  return {
+    run,
+    index,
+    template: item?.template ?? index,
+    item: item?.number ?? -1,
+    requirement,
+    memoryRaised: 0,
+    phase: item === undefined ? firstPhase(spec) : 'ready',
+    waitingOn: item === undefined ? spec.needs.length : 0,
+    generation: 1,
+    attempt: 0,
+    failures: 0,
+    losses: 0,
+    fence: 0,
+    countedFence: 0,
+    lostFence: 0,
+    acceptedFence: 0,
+    session: 0,
+    nodeId: '',
+    hedge: null,
+    hedged: false,
+    earlier: noEarlier,
+    executions: noExecutions,
+    past: noPast,
+    notBefore: 0,
+    readyAt: 0,
+    startedAt: 0,
+    finishedAt: 0,
+    outcome: null,
+    holders: noHolders,
+    staleFence: 0,
+    inputsMissed: 0,
+    note: '',
+    checkpoint: null,
+    cacheKey: '',
+    reusedFrom: 0,
+    inputsHash: '',
+    valuesDigest: null,
+  };
+}
+
+const noRetry: RetrySpec = { attempts: 1, backoffMs: 0, factor: 1, jitter: false, capMs: 0 };
+
+const noEnv = {};
+const noWords: ModuleWords = {};
+const noAction: ModuleAction = { type: 'run', command: '' };
+
+/** @param words what people said of it, as far as that is kept. */
+export function summaryModule(
+  name: string,
+  needs: readonly number[],
+  words: ModuleSummary = noWords,
+): ModuleSpec {
+  return {
+    name,
+    needs,
+    action: noAction,
+    env: noEnv,
+    requires: anyRequires,
+    timeoutMs: 0,
+    retry: noRetry,
+    effectful: false,
+    durationMs: 0,
+    ...words,
+  };
+}
+
+/** A run that has more to say keeps none of it. */
+function keptWords(modules: readonly ModuleSpec[]): (module: ModuleSpec) => ModuleWords {
+  const said = modules.map(wordsOf).filter((words) => Object.keys(words).length > 0);
+  const length = said.reduce((sum, words) => sum + jsonText(words).length, 0);
+  return length === 0 || length > SUMMARY_WORDS_LENGTH_MAX ? () => noWords : wordsOf;
+}
+
+/** Whoever looks at a finished run is told which modules had an `if`, and which could fail. Of much text it keeps none. */
+export function keptConditions({ modules }: RunSpec): (position: number) => ModuleSummary {
+  const length = modules.reduce(
+    (sum, { condition }) => sum + (condition?.text.length ?? 0) + (condition?.written?.length ?? 0),
+    0,
+  );
+  return (position) => {
+    const { condition, continueOnError, excusedItems } = modules[position]!;
+    if ((condition ?? continueOnError ?? excusedItems) === undefined) return noWords;
+    return {
+      ...(condition === undefined || length > SUMMARY_WORDS_LENGTH_MAX ? {} : { condition }),
+      ...(continueOnError === true ? { continueOnError } : {}),
+      ...(excusedItems === undefined ? {} : { excusedItems }),
+    };
+  };
+}
+
+/** What a finished run keeps of its spec: names, needs, what people said of modules, parameters, all of `runRest`, and which blobs it came with. */
+export function summarySpec(
+  spec: RunSpec,
+  itemNames: (position: number) => ModuleSummary = () => noWords,
+  conditions: (position: number) => ModuleSummary = () => noWords,
+): RunSpec {
+  const words = keptWords(spec.modules);
+  const modules = spec.modules.map((module, position) =>
+    summaryModule(module.name, module.needs, {
+      ...words(module),
+      ...itemNames(position),
+      ...conditions(position),
+    }),
+  );
+  const { name, params, bundles } = spec;
+  return {
+    name,
+    params,
+    env: noEnv,
+    bundles: Object.fromEntries(bundleBlobs(bundles)),
+    modules,
+    ...restOf(spec),
+  };
+}

@@ -1,0 +1,86 @@
+/** What is kept of a run that has ended. */
+import { jsonText, utf8Length } from '../../lib/json-text.ts';
+import { forgetResult } from '../rules/cache.ts';
+import { SUMMARY_TAILS_LENGTH_MAX, SUMMARY_VALUES_BYTES_MAX } from '../spec/limits.ts';
+import { editModule, editRun } from './mutate.ts';
+import { listedBytes } from '../spec/outcome.ts';
+import { keptItemNames } from '../spec/item-names.ts';
+import { keptConditions, summarySpec } from './run-record.ts';
+import { keepSource } from './stored-specs.ts';
+import { type CellState, type ModuleRecord, type RunRecord } from './state.ts';
+import type { Outcome } from '../spec/types.ts';
+
+export function valuesBytes(outcome: Outcome | null): number {
+  if (outcome === null) return 0;
+  let bytes = listedBytes(outcome);
+  for (const [name, value] of Object.entries(outcome.values))
+    bytes += utf8Length(name) + utf8Length(jsonText(value));
+  return bytes;
+}
+
+/**
+ * Reduces a run that just ended: the spec to names, needs and parameters; values and tails to a budget per run. Tails of
+ * failed modules are kept before those of succeeded ones, since they say why.
+ */
+export function summarise(state: CellState, run: RunRecord): void {
+  keepSource(state, run);
+  const writable = editRun(state, run);
+  writable.spec = summarySpec(
+    run.spec,
+    state.level < 2 ? undefined : keptItemNames(run, state.level),
+    state.level < 3 ? undefined : keptConditions(run.spec),
+  );
+  writable.summary = true;
+  if (run.valuesBytes > SUMMARY_VALUES_BYTES_MAX) {
+    writable.valuesBytes = cutOutcomes(
+      state,
+      run.modules,
+      SUMMARY_VALUES_BYTES_MAX,
+      valuesBytes,
+      (module, outcome) => {
+        forgetResult(state, module);
+        const { digests: _digests, names: _names, ...rest } = outcome;
+        return { ...rest, values: {}, valuesCut: true };
+      },
+    );
+  }
+  if (run.tailsLength > SUMMARY_TAILS_LENGTH_MAX) {
+    for (const module of run.modules) {
+      if (module.executions.some(({ tail }) => tail !== ''))
+        editModule(state, module).executions = module.executions.map((execution) => ({
+          ...execution,
+          tail: '',
+        }));
+    }
+    const failedFirst = [
+      ...run.modules.filter((m) => m.phase === 'failed'),
+      ...run.modules.filter((m) => m.phase !== 'failed'),
+    ];
+    const tailLength = (outcome: Outcome | null): number => outcome?.tail.length ?? 0;
+    writable.tailsLength = cutOutcomes(
+      state,
+      failedFirst,
+      SUMMARY_TAILS_LENGTH_MAX,
+      tailLength,
+      (_module, outcome) => ({ ...outcome, tail: '' }),
+    );
+  }
+}
+
+/** @returns what is kept, at most `budget`. */
+function cutOutcomes(
+  state: CellState,
+  modules: readonly ModuleRecord[],
+  budget: number,
+  sizeOf: (outcome: Outcome | null) => number,
+  cut: (module: ModuleRecord, outcome: Outcome) => Outcome,
+): number {
+  let kept = 0;
+  for (const module of modules) {
+    const size = sizeOf(module.outcome);
+    if (size === 0) continue;
+    if (kept + size <= budget) kept += size;
+    else editModule(state, module).outcome = cut(module, module.outcome!);
+  }
+  return kept;
+}

@@ -1,0 +1,64 @@
+/**
+ * Makes resent commands harmless. A command with a write id is applied once; a second copy changes
+ * nothing and gets the reply of the first. All other commands are identified by a request key or a
+ * fence, or set a value that is the same the second time (PROTOCOL §6).
+ */
+import { mutant } from '../../lib/mutants.ts';
+import { PlainReader, type Plain } from '../../lib/plain.ts';
+import { TABLES_LEVEL } from '../spec/level.ts';
+import { WRITES_MAX } from '../spec/limits.ts';
+import { plainOf } from '../spec/record-encoding.ts';
+import { replyShape, type Applied, type Reply } from '../spec/reply.ts';
+import type { CellState } from './state.ts';
+import type { Command } from '../spec/types.ts';
+
+/** Replies by write id, oldest first. */
+export type Writes = Map<string, Reply>;
+
+const replyPlain = plainOf(replyShape, 'reply');
+
+export function writeIdOf(command: Command): string | undefined {
+  return 'write' in command ? command.write : undefined;
+}
+
+export function applyOnce(state: CellState, command: Command, apply: () => Applied): Applied {
+  const write = writeIdOf(command);
+  if (write === undefined || state.level < TABLES_LEVEL) return apply();
+  const reply = state.writes.get(write);
+  if (reply !== undefined && !mutant(state.hooks, 'resent-write-applied'))
+    return { reply, events: [] };
+  const applied = apply();
+  rememberWrites(state, [[write, applied.reply]]);
+  if (isClientWrite(command)) state.sharedRevision = state.appliedIndex;
+  return applied;
+}
+
+/** A client may resend its write to the cell that this one merges into. */
+function isClientWrite({ type }: Command): boolean {
+  return type !== 'sessionOpen' && type !== 'move' && type !== 'rival';
+}
+
+export function rememberWrites(state: CellState, more: Iterable<readonly [string, Reply]>): void {
+  const { writes } = state;
+  for (const [write, reply] of more) if (!writes.has(write)) writes.set(write, reply);
+  for (const write of writes.keys()) {
+    if (writes.size <= WRITES_MAX) return;
+    writes.delete(write);
+  }
+}
+
+export function writesPlain(writes: Writes): Plain[] {
+  return Array.from(writes, ([write, reply]) => [write, ...replyPlain.fields(reply)]);
+}
+
+/** @throws SkeinError LOG_DAMAGED */
+export function readWrites(list: readonly Plain[]): Writes {
+  return new Map(
+    list.map((item) => {
+      const reader = new PlainReader(item, 'write');
+      const entry = [reader.text(), replyPlain.read(reader)] as const;
+      reader.end();
+      return entry;
+    }),
+  );
+}
