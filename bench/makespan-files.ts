@@ -4,8 +4,8 @@
  * what the network gives. Made cases beside them: where files are large and work is short, and where all want one node.
  */
 import { readFileSync } from 'node:fs';
-import type { Carried } from '../src/core/plan/carried-files.ts';
-import { planSchedule, type Scheduled } from '../src/core/plan/schedule.ts';
+import type { Carried } from '../src/core/plan/preview/simulated-files.ts';
+import { planSchedule, type Scheduled } from '../src/core/plan/preview/schedule.ts';
 import { spreadSlots, type Workload } from './makespan.bench.ts';
 
 /** 1 Gbit/s without what the protocols take. */

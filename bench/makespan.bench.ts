@@ -4,7 +4,7 @@
  * without disk and network.
  */
 import { existsSync, readFileSync } from 'node:fs';
-import { planSchedule, type Scheduled } from '../src/core/plan/schedule.ts';
+import { planSchedule, type Scheduled } from '../src/core/plan/preview/schedule.ts';
 import { importWorkflow } from '../src/pipeline/import/import.ts';
 import { spread, spreadText, type Spread } from './figures.ts';
 import { executeAll, type Executed } from './makespan-executed.ts';

@@ -1,6 +1,6 @@
 /** `skein pipeline plan FILE`: what a leader would do with a pipeline, without one; with `--cluster` on the nodes that there are. */
 import { InvalidArgumentError, type Command } from 'commander';
-import type { Workers } from '../core/plan/schedule.ts';
+import type { Workers } from '../core/plan/preview/schedule.ts';
 import { SkeinError } from '../errors.ts';
 import { parseSize, SIZE_FORM } from '../pipeline/units.ts';
 import type { EndpointFlags } from './endpoints.ts';

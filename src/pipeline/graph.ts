@@ -1,7 +1,7 @@
 /** A run's modules and needs as a picture: Mermaid and Graphviz text, JSON for programs, indented text for terminals. */
 import { unreachable } from '../core/lib/assert.ts';
 import type { ModuleSpec, RunSpec } from '../core/cell/spec/types.ts';
-import { planWaves } from '../core/plan/waves.ts';
+import { planWaves } from '../core/plan/preview/waves.ts';
 
 export type GraphFormat = 'mermaid' | 'dot' | 'json' | 'text';
 

@@ -8,8 +8,8 @@ import {
   type Outline,
   type Schedule,
   type Workers,
-} from '../core/plan/schedule.ts';
-import { skippedAhead } from '../core/plan/skipped-ahead.ts';
+} from '../core/plan/preview/schedule.ts';
+import { skippedAhead } from '../core/plan/preview/predicted-skips.ts';
 import { formatDuration } from './units.ts';
 
 /** Names written out in one wave, one list of needs, one path. */

@@ -2,7 +2,7 @@
  * `services` of a module: programs that are started before its command, in the same place, and end with it. They become a
  * part of the command, so that nodes know nothing of them: what a command leaves in the background ends with it anyway.
  */
-import { serviceWords } from '../core/plan/explain-services.ts';
+import { serviceWords } from '../core/plan/explain/services.ts';
 import { Fields, isReserved } from './fields.ts';
 import type { InputEntry } from './input.ts';
 import { serviceKeys } from './keys.ts';

@@ -19,9 +19,9 @@ import type {
   RunPolicy,
   RunSpec,
 } from '../core/cell/spec/types.ts';
-import type { ExplainedGroup, Explanation } from '../core/plan/explain.ts';
-import type { LeadLoss } from '../core/plan/loss-words.ts';
-import type { WorkLoss } from '../core/plan/loss.ts';
+import type { ExplainedGroup, Explanation } from '../core/plan/explain/explain.ts';
+import type { LeadLoss } from '../core/plan/explain/loss-text.ts';
+import type { WorkLoss } from '../core/plan/explain/loss.ts';
 import type { EncodedSpec } from '../protocol/spec-codec.ts';
 
 /** The phase of a run or a module, in the words that most programs use. */

@@ -8,7 +8,7 @@ import test, { type TestContext } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { specProblem } from '../../src/core/cell/spec/run-spec.ts';
 import type { Json, ModuleSpec, RunSpec } from '../../src/core/cell/spec/types.ts';
-import { planWaves } from '../../src/core/plan/waves.ts';
+import { planWaves } from '../../src/core/plan/preview/waves.ts';
 import { compileRun } from '../../src/pipeline/compile.ts';
 import { evaluateEnv } from '../../src/pipeline/expressions.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';

@@ -5,7 +5,7 @@ import test from 'node:test';
 import type { ModuleFiles, ModuleSpec } from '../../src/core/cell/spec/types.ts';
 import type { ModuleRecord, RunRecord } from '../../src/core/cell/state/state.ts';
 import type { Cid, NodeId } from '../../src/core/lib/ids.ts';
-import { explain } from '../../src/core/plan/explain.ts';
+import { explain } from '../../src/core/plan/explain/explain.ts';
 import { cidOf } from '../../src/protocol/cid.ts';
 import { encodeTree } from '../../src/protocol/tree-codec.ts';
 import type { CopyEnd } from '../../src/runtime/blobs/copy-requests.ts';

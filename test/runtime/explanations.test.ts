@@ -7,7 +7,7 @@ import { leaderOf, steadyCluster } from '../../sim/scenarios/steady.ts';
 import type { SimNode } from '../../sim/sim-node.ts';
 import type { ModuleSpec, RunSpec } from '../../src/core/cell/spec/types.ts';
 import type { RunEvent } from '../../src/runtime/api.ts';
-import { Explainer } from '../../src/core/plan/explain.ts';
+import { Explainer } from '../../src/core/plan/explain/explain.ts';
 import { runExplanation } from '../../src/runtime/client/explanations.ts';
 import { RuntimeNodeApi } from '../../src/runtime/node-api.ts';
 import { module, spec, type ModuleSketch } from '../core/cell/cells.ts';

@@ -2,8 +2,8 @@
 import { nodeId, type NodeId, type RunId } from '../../src/core/lib/ids.ts';
 import type { ModulePhase, RunPhase, RunSpec } from '../../src/core/cell/spec/types.ts';
 import { SkeinError } from '../../src/errors.ts';
-import { leadLoss, lossText } from '../../src/core/plan/loss-words.ts';
-import type { WorkLoss } from '../../src/core/plan/loss.ts';
+import { leadLoss, lossText } from '../../src/core/plan/explain/loss-text.ts';
+import type { WorkLoss } from '../../src/core/plan/explain/loss.ts';
 import { ordinaryRun } from '../../src/core/cell/spec/policy.ts';
 import type {
   CacheView,

@@ -11,7 +11,7 @@ import type { LogIndex, NodeId } from '../lib/ids.ts';
 import { mutant } from '../lib/mutants.ts';
 import { STEPS_PER_SLICE } from '../lib/slice.ts';
 import { Arrivals } from './arrivals.ts';
-import type { PlacementSource } from './explain-placement.ts';
+import type { PlacementSource } from './explain/placement.ts';
 import { FailingNodes, type FailingNode } from './failing-nodes.ts';
 import { FirstClaims, foreseenRun, type First } from './first-claims.ts';
 import { Foresight } from './foresight.ts';

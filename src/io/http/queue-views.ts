@@ -1,7 +1,7 @@
 /** What answers about the queue and about modules that do not run hold. */
 import * as z from 'zod';
 import type { Pause } from '../../core/cell/state/state.ts';
-import type { Explanation } from '../../core/plan/explain.ts';
+import type { Explanation } from '../../core/plan/explain/explain.ts';
 import type {
   ModuleExplanation,
   Paused,

@@ -1,7 +1,7 @@
 /** What may be long and is read elsewhere: runs that are submitted, and pipelines that are looked at before. */
 import type { Readable } from 'node:stream';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import type { OfferedNode } from '../../core/plan/unplaceable.ts';
+import type { OfferedNode } from '../../core/plan/explain/unplaceable.ts';
 import type { EncodedSpec } from '../../protocol/spec-codec.ts';
 import type { NodeApi } from '../../runtime/api.ts';
 import type { CompileText } from '../submissions/compile-text.ts';

@@ -1,9 +1,9 @@
 /** A pipeline that came as text, looked at and not submitted: what is wrong, what it asks for, who could take it. */
 import { termsOf } from '../../core/cell/state/conditions.ts';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
-import { skippedAhead } from '../../core/plan/skipped-ahead.ts';
-import { unplaceable, type OfferedNode } from '../../core/plan/unplaceable.ts';
-import { planWaves } from '../../core/plan/waves.ts';
+import { skippedAhead } from '../../core/plan/preview/predicted-skips.ts';
+import { unplaceable, type OfferedNode } from '../../core/plan/explain/unplaceable.ts';
+import { planWaves } from '../../core/plan/preview/waves.ts';
 import { isSkeinError, type SkeinError } from '../../errors.ts';
 import { compileRun } from '../../pipeline/compile.ts';
 import type { Pipeline } from '../../pipeline/model.ts';

@@ -1,5 +1,5 @@
 /** What a node and a thread that reads submissions say to each other. */
-import type { OfferedNode } from '../../core/plan/unplaceable.ts';
+import type { OfferedNode } from '../../core/plan/explain/unplaceable.ts';
 import { errorCodes, isSkeinError, SkeinError, type ErrorCode } from '../../errors.ts';
 import type { EncodedSpec } from '../../protocol/spec-codec.ts';
 import type { PipelineCheckJson } from '../http/pipeline-views.ts';

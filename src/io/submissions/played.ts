@@ -4,7 +4,7 @@ import { filesOf, filesOfParam } from '../../core/cell/spec/files.ts';
 import { requiresOf } from '../../core/cell/spec/foreach-spec.ts';
 import { anyRequires, lacking, requirementOf } from '../../core/cell/spec/matching.ts';
 import type { Capabilities, ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
-import type { Carried } from '../../core/plan/carried-files.ts';
+import type { Carried } from '../../core/plan/preview/simulated-files.ts';
 import { expectedDurations } from '../../core/plan/durations.ts';
 import { knownSpeed } from '../../core/plan/estimates.ts';
 import {
@@ -12,8 +12,8 @@ import {
   type Rehearsal,
   type Rehearsed,
   type Worker,
-} from '../../core/plan/rehearsal.ts';
-import { skippedAhead } from '../../core/plan/skipped-ahead.ts';
+} from '../../core/plan/preview/dry-run.ts';
+import { skippedAhead } from '../../core/plan/preview/predicted-skips.ts';
 import { assumedTools, withoutTools } from '../capabilities/assumed-tools.ts';
 import type { RunJson } from '../http/run-views.ts';
 

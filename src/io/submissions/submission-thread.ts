@@ -1,6 +1,6 @@
 /** The thread on which submissions are read, one at a time: the node goes on meanwhile, however large or wrong they are. */
 import { parentPort } from 'node:worker_threads';
-import type { OfferedNode } from '../../core/plan/unplaceable.ts';
+import type { OfferedNode } from '../../core/plan/explain/unplaceable.ts';
 import { encodedSpec } from '../../protocol/spec-codec.ts';
 import { checkPipelineText } from './check.ts';
 import { compileTextWith, type SubmissionPlace } from './compile-text.ts';

@@ -1,7 +1,7 @@
 /** Threads that read submissions. They are begun when they are needed first, and stay for a while: a start takes longer than most of the work. */
 import { Worker } from 'node:worker_threads';
 import { SkeinError } from '../../errors.ts';
-import type { OfferedNode } from '../../core/plan/unplaceable.ts';
+import type { OfferedNode } from '../../core/plan/explain/unplaceable.ts';
 import type { EncodedSpec } from '../../protocol/spec-codec.ts';
 import { programPath } from '../../programs.ts';
 import type { PipelineCheckJson } from '../http/pipeline-views.ts';

@@ -7,7 +7,7 @@ import {
 } from '../../core/cell/state/execution-history.ts';
 import type { CellState, ModuleRecord } from '../../core/cell/state/state.ts';
 import type { Fence } from '../../core/lib/ids.ts';
-import type { NodeOutlook } from '../../core/plan/explain-nodes.ts';
+import type { NodeOutlook } from '../../core/plan/explain/nodes.ts';
 import type { ExecutionView, ModuleExecutions } from '../api.ts';
 import { nodeName } from './views.ts';
 

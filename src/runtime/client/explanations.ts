@@ -9,10 +9,10 @@ import {
   type RunRecord,
 } from '../../core/cell/state/state.ts';
 import type { Slice } from '../../core/lib/slice.ts';
-import type { Explainer, Reason } from '../../core/plan/explain.ts';
-import type { NodeAnswer } from '../../core/plan/explain-nodes.ts';
-import { pauseReasons } from '../../core/plan/explain-reasons.ts';
-import { span } from '../../core/plan/explain-words.ts';
+import type { Explainer, Reason } from '../../core/plan/explain/explain.ts';
+import type { NodeAnswer } from '../../core/plan/explain/nodes.ts';
+import { pauseReasons } from '../../core/plan/explain/reasons.ts';
+import { span } from '../../core/plan/explain/format.ts';
 import type { ModuleExplanation, NodeView, RunExplanation } from '../api.ts';
 import { shownPhase } from './views.ts';
 

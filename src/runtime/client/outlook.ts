@@ -1,5 +1,5 @@
 /** What a node knows beside the log when it is asked about modules: whoever leads knows the sessions and the plan. */
-import type { NodeOutlook } from '../../core/plan/explain-nodes.ts';
+import type { NodeOutlook } from '../../core/plan/explain/nodes.ts';
 import type { Progress } from '../../ports/executor.ts';
 import type { NodeContext } from '../context.ts';
 import type { Leader } from '../leader/leader.ts';

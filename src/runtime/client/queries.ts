@@ -7,8 +7,8 @@ import {
 } from '../../core/cell/state/state.ts';
 import { moduleTitle } from '../../core/cell/spec/item-names.ts';
 import { findRun, isLatest, moduleName, runsNewestFirst } from '../../core/cell/state/accessors.ts';
-import { Explainer, type ExplainInit } from '../../core/plan/explain.ts';
-import { workLoss } from '../../core/plan/loss.ts';
+import { Explainer, type ExplainInit } from '../../core/plan/explain/explain.ts';
+import { workLoss } from '../../core/plan/explain/loss.ts';
 import { drained, type Slice } from '../../core/lib/slice.ts';
 import type { Json, RunPhase, RunSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';

@@ -1,7 +1,7 @@
 /** Who waits for what in the whole cluster: ready modules of all runs, together where the same keeps them. */
 import { countOf, isRunFinal, type CellState } from '../../core/cell/state/state.ts';
 import type { Slice } from '../../core/lib/slice.ts';
-import type { Explainer, Reason } from '../../core/plan/explain.ts';
+import type { Explainer, Reason } from '../../core/plan/explain/explain.ts';
 import type { QueueExplanation, QueueGroup } from '../api.ts';
 import {
   NAMES_LISTED_MAX,

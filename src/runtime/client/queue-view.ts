@@ -1,6 +1,6 @@
 /** The queue as a whole: what is paused, what waits, who holds which limits. Plain data, made on demand. */
-import { hasOwnPriorities, priorityOf } from '../../core/plan/explain-ahead.ts';
-import { groupReason, holderText } from '../../core/plan/explain-reasons.ts';
+import { hasOwnPriorities, priorityOf } from '../../core/plan/explain/ahead.ts';
+import { groupReason, holderText } from '../../core/plan/explain/reasons.ts';
 import { moduleName, specOf } from '../../core/cell/state/accessors.ts';
 import { isOwnKey } from '../../core/cell/rules/foreach.ts';
 import { titleField } from '../../core/cell/spec/item-names.ts';

@@ -18,8 +18,8 @@ import {
 } from '../../core/cell/state/state.ts';
 import type { ModulePhase, RunPhase } from '../../core/cell/spec/types.ts';
 import { wordsOf } from '../../records/module.ts';
-import { priorityOf } from '../../core/plan/explain-ahead.ts';
-import { groupReason } from '../../core/plan/explain-reasons.ts';
+import { priorityOf } from '../../core/plan/explain/ahead.ts';
+import { groupReason } from '../../core/plan/explain/reasons.ts';
 import type {
   ModulePhaseShown,
   ModuleView,

@@ -5,7 +5,7 @@
  * look like silence. A wall clock that is set, by hand or by NTP after the start, is neither: everything goes on.
  */
 import { mutant } from '../../core/lib/mutants.ts';
-import { span } from '../../core/plan/explain-words.ts';
+import { span } from '../../core/plan/explain/format.ts';
 import { wallText } from '../../core/lib/wall-text.ts';
 import type { NodeContext } from '../context.ts';
 import { LoopLag } from './loop-lag.ts';

@@ -1,6 +1,6 @@
 /** Troubles as beacons tell them: a node speaks of itself, a leader also of nodes on which modules fail. */
 import type { FailingNode } from '../../core/plan/failing-nodes.ts';
-import { counted, listed, span } from '../../core/plan/explain-words.ts';
+import { counted, listed, span } from '../../core/plan/explain/format.ts';
 import type { ToldTrouble } from '../../protocol/messages.ts';
 import type { NodeContext } from '../context.ts';
 import type { Leader } from '../leader/leader.ts';

@@ -8,7 +8,7 @@ import type { CellEvent, ClaimItem, Command, ResultItem } from '../../core/cell/
 import { fenceAt } from '../../core/cell/state/lineage.ts';
 import type { Fence, LogIndex } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
-import type { PlacementSource } from '../../core/plan/explain-placement.ts';
+import type { PlacementSource } from '../../core/plan/explain/placement.ts';
 import type { FailingNode } from '../../core/plan/failing-nodes.ts';
 import { Planner, type PlannableSession } from '../../core/plan/planner.ts';
 import type { NodeContext } from '../context.ts';

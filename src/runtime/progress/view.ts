@@ -1,5 +1,5 @@
 /** How far a run is: what its modules say, and how long it may still take. */
-import { moduleEtaMs, runEtaMs } from '../../core/plan/eta.ts';
+import { moduleEtaMs, runEtaMs } from '../../core/plan/explain/eta.ts';
 import { moduleName } from '../../core/cell/state/accessors.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../core/cell/state/state.ts';
 import type { Fence } from '../../core/lib/ids.ts';

@@ -3,7 +3,7 @@ import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import { fromSections, stateHash, toSections } from '../../../src/core/cell/snapshot/snapshot.ts';
-import { explain } from '../../../src/core/plan/explain.ts';
+import { explain } from '../../../src/core/plan/explain/explain.ts';
 import { capabilities, failed, hooks, module, succeeded, TestCell } from './cells.ts';
 
 const GIB = 2 ** 30;

@@ -3,7 +3,7 @@ import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import type { Outcome } from '../../../src/core/cell/spec/types.ts';
 import { nodeId, type Cid, type RunNumber, type SessionId } from '../../../src/core/lib/ids.ts';
-import { explain } from '../../../src/core/plan/explain.ts';
+import { explain } from '../../../src/core/plan/explain/explain.ts';
 import { INPUTS_LOOKED_MS, LOST_INPUTS_WAIT_MS } from '../../../src/core/plan/limits.ts';
 import { module, succeeded, type ModuleSketch } from '../cell/cells.ts';
 import { list, over } from '../cell/foreach-cells.ts';

@@ -1,7 +1,7 @@
 /** How long a module, and a run, may still take: what is said counts, then what was measured, then nothing is claimed. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { moduleEtaMs, runEtaMs } from '../../../src/core/plan/eta.ts';
+import { moduleEtaMs, runEtaMs } from '../../../src/core/plan/explain/eta.ts';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';
 import { module, succeeded, TestCell } from '../cell/cells.ts';
 

@@ -13,7 +13,11 @@ import {
   type CellState,
   type ModuleRecord,
 } from '../../../src/core/cell/state/state.ts';
-import { Explainer, type Explanation, type ReasonCode } from '../../../src/core/plan/explain.ts';
+import {
+  Explainer,
+  type Explanation,
+  type ReasonCode,
+} from '../../../src/core/plan/explain/explain.ts';
 import { nodeId } from '../../../src/core/lib/ids.ts';
 import { queueView } from '../../../src/runtime/client/queue-view.ts';
 import { cellName, hooks, start } from '../cell/cells.ts';

@@ -16,9 +16,9 @@ import {
   Explainer,
   type Explanation,
   type ExplainInit,
-} from '../../../src/core/plan/explain.ts';
-import type { NodeOutlook } from '../../../src/core/plan/explain-nodes.ts';
-import { span } from '../../../src/core/plan/explain-words.ts';
+} from '../../../src/core/plan/explain/explain.ts';
+import type { NodeOutlook } from '../../../src/core/plan/explain/nodes.ts';
+import { span } from '../../../src/core/plan/explain/format.ts';
 import type { ModulePolicy, ModuleSpec, RunPolicy } from '../../../src/core/cell/spec/types.ts';
 import { TestCell, failed, module, succeeded } from '../cell/cells.ts';
 

@@ -13,7 +13,7 @@ import type {
 import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
 import { moduleAt } from '../../../src/core/cell/state/state.ts';
 import { nodeId, type Cid, type RunNumber, type SessionId } from '../../../src/core/lib/ids.ts';
-import { Explainer, type Explanation } from '../../../src/core/plan/explain.ts';
+import { Explainer, type Explanation } from '../../../src/core/plan/explain/explain.ts';
 import {
   BYTES_PER_SECOND_UNKNOWN,
   HOLDER_LOOK_MS,

@@ -4,8 +4,8 @@ import test from 'node:test';
 import type { Outcome } from '../../../src/core/cell/spec/types.ts';
 import { nodeId, type Cid, type RunNumber, type SessionId } from '../../../src/core/lib/ids.ts';
 import { drained, Slice } from '../../../src/core/lib/slice.ts';
-import { leadLoss, lossText } from '../../../src/core/plan/loss-words.ts';
-import { workLoss, type WorkLoss } from '../../../src/core/plan/loss.ts';
+import { leadLoss, lossText } from '../../../src/core/plan/explain/loss-text.ts';
+import { workLoss, type WorkLoss } from '../../../src/core/plan/explain/loss.ts';
 import { module, succeeded, type ModuleSketch } from '../cell/cells.ts';
 import { PlannedCell } from './planned-cell.ts';
 

@@ -1,7 +1,7 @@
 /** What people are told of how safe the queue is. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { safetyOf, type Seats } from '../../../src/core/plan/safety.ts';
+import { safetyOf, type Seats } from '../../../src/core/plan/explain/safety.ts';
 
 function said(seats: Partial<Seats>): string {
   const { voters = 1, machines = voters } = seats;

@@ -1,7 +1,7 @@
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import * as fc from 'fast-check';
-import { planSchedule } from '../../../src/core/plan/schedule.ts';
+import { planSchedule } from '../../../src/core/plan/preview/schedule.ts';
 import { module } from '../cell/cells.ts';
 import { graph } from '../cell/random-log.ts';
 

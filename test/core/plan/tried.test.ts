@@ -3,7 +3,7 @@ import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import type { SessionId } from '../../../src/core/lib/ids.ts';
 import { ELSEWHERE_WAIT_MS_MAX } from '../../../src/core/plan/limits.ts';
-import { Explainer, type Explanation } from '../../../src/core/plan/explain.ts';
+import { Explainer, type Explanation } from '../../../src/core/plan/explain/explain.ts';
 import { failed, module, succeeded, type ModuleSketch } from '../cell/cells.ts';
 import { offers, PlannedCell } from './planned-cell.ts';
 

@@ -1,7 +1,7 @@
 /** Goal: whoever has only the text of a pipeline learns all that can be known before it runs, and nothing is run or stored for it. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { OfferedNode } from '../../../src/core/plan/unplaceable.ts';
+import type { OfferedNode } from '../../../src/core/plan/explain/unplaceable.ts';
 import { isSkeinError } from '../../../src/errors.ts';
 import {
   pipelineCheckSchema,

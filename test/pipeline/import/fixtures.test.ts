@@ -1,7 +1,7 @@
 /** Goal: every recorded workflow at hand becomes a pipeline that is accepted, with the graph and the run times that others counted in it. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { outline } from '../../../src/core/plan/schedule.ts';
+import { outline } from '../../../src/core/plan/preview/schedule.ts';
 import { imported, needsOf, readFixture, references, skip } from './support.ts';
 
 test(

@@ -1,11 +1,11 @@
 /** Executions that were told to stop, and have their `grace` to do so. */
-import { specOf } from '../cell/state/accessors.ts';
-import { graceMsOf } from '../cell/spec/policy.ts';
-import { moduleAt, type CellState, type ModuleRecord } from '../cell/state/state.ts';
-import type { ModuleSpec } from '../cell/spec/types.ts';
-import type { SessionId } from '../lib/ids.ts';
-import type { NodeOutlook } from './explain-nodes.ts';
-import { nodeName, span } from './explain-words.ts';
+import { specOf } from '../../cell/state/accessors.ts';
+import { graceMsOf } from '../../cell/spec/policy.ts';
+import { moduleAt, type CellState, type ModuleRecord } from '../../cell/state/state.ts';
+import type { ModuleSpec } from '../../cell/spec/types.ts';
+import type { SessionId } from '../../lib/ids.ts';
+import type { NodeOutlook } from './nodes.ts';
+import { nodeName, span } from './format.ts';
 
 /**
  * Of a module that is claimed. Its node stops it without a word to anybody, so only the clock tells.

@@ -3,10 +3,15 @@
  * earlier runs. For a run the longest of its paths and its work spread over all slots, as if it had them for itself: no
  * promise, and never too long for that reason alone.
  */
-import { isFinal, type CellState, type ModuleRecord, type RunRecord } from '../cell/state/state.ts';
-import type { Fence } from '../lib/ids.ts';
-import { drained } from '../lib/slice.ts';
-import { expectedDurationsOf, knownDurationMs, remainingPaths } from './durations.ts';
+import {
+  isFinal,
+  type CellState,
+  type ModuleRecord,
+  type RunRecord,
+} from '../../cell/state/state.ts';
+import type { Fence } from '../../lib/ids.ts';
+import { drained } from '../../lib/slice.ts';
+import { expectedDurationsOf, knownDurationMs, remainingPaths } from '../durations.ts';
 
 /** How far an execution says it is; undefined = it says nothing, null = it does not know. */
 export type FractionOf = (fence: Fence) => number | null | undefined;

@@ -2,16 +2,16 @@
  * A run played through before it runs: the reducer and the planner of a leader, on workers that exist only here, in time
  * that passes when nothing is left to do. So what is shown is what a leader would do, by the same code.
  */
-import { apply } from '../cell/cell.ts';
-import { ITEMS_PER_ENTRY_MAX, MEMORY_BYTES_MAX } from '../cell/spec/limits.ts';
+import { apply } from '../../cell/cell.ts';
+import { ITEMS_PER_ENTRY_MAX, MEMORY_BYTES_MAX } from '../../cell/spec/limits.ts';
 import {
   createCell,
   isFinal,
   withoutParts,
   type CellState,
   type RunRecord,
-} from '../cell/state/state.ts';
-import { ordinaryRun } from '../cell/spec/policy.ts';
+} from '../../cell/state/state.ts';
+import { ordinaryRun } from '../../cell/spec/policy.ts';
 import type {
   Capabilities,
   Command,
@@ -20,12 +20,12 @@ import type {
   Reply,
   ResultItem,
   RunPolicy,
-} from '../cell/spec/types.ts';
-import { assert } from '../lib/assert.ts';
-import { Heap } from '../lib/heap.ts';
-import { cellId, nodeId, type Fence, type RunNumber, type SessionId } from '../lib/ids.ts';
-import { CarriedFiles, type Carried } from './carried-files.ts';
-import { Planner, type PlannableSession } from './planner.ts';
+} from '../../cell/spec/types.ts';
+import { assert } from '../../lib/assert.ts';
+import { Heap } from '../../lib/heap.ts';
+import { cellId, nodeId, type Fence, type RunNumber, type SessionId } from '../../lib/ids.ts';
+import { CarriedFiles, type Carried } from './simulated-files.ts';
+import { Planner, type PlannableSession } from '../planner.ts';
 
 export interface Worker {
   /** Cpu slots. */

@@ -1,6 +1,6 @@
 /** Waves are how a plan is shown to people; there is a barrier between them only in runs that ask for one. */
-import type { ModuleSpec } from '../cell/spec/types.ts';
-import { waveOfEach } from '../cell/state/waves.ts';
+import type { ModuleSpec } from '../../cell/spec/types.ts';
+import { waveOfEach } from '../../cell/state/waves.ts';
 
 /**
  * Wave of a module = 1 + the highest wave of its needs.

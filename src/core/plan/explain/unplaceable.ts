@@ -1,10 +1,10 @@
 /** Modules that no node could take, told of a run that is not submitted yet. */
-import { requiresOf } from '../cell/spec/foreach-spec.ts';
-import { lacking, requirementOf, type Requirement } from '../cell/spec/matching.ts';
-import type { Capabilities, ModuleSpec } from '../cell/spec/types.ts';
-import type { NodeId } from '../lib/ids.ts';
-import { placementReason, type NodeStand } from './explain-nodes.ts';
-import { EXPLAIN_GROUPS_MAX } from './limits.ts';
+import { requiresOf } from '../../cell/spec/foreach-spec.ts';
+import { lacking, requirementOf, type Requirement } from '../../cell/spec/matching.ts';
+import type { Capabilities, ModuleSpec } from '../../cell/spec/types.ts';
+import type { NodeId } from '../../lib/ids.ts';
+import { placementReason, type NodeStand } from './nodes.ts';
+import { EXPLAIN_GROUPS_MAX } from '../limits.ts';
 
 export interface OfferedNode {
   readonly nodeId: NodeId;

@@ -2,22 +2,22 @@
  * What the loss of a node would do to the work of a cell, as the log knows it: what begins again, what waits, what has to be
  * made once more since only that node has its files, and what nobody else could execute.
  */
-import { liveFences, specOf } from '../cell/state/accessors.ts';
-import { areFilesMissed, presentHolders, takenFiles } from '../cell/state/copies.ts';
-import { listedFile, producersOf } from '../cell/rules/foreach.ts';
-import type { Requirement } from '../cell/spec/matching.ts';
-import { sessionFits } from '../cell/state/node-capacity.ts';
+import { liveFences, specOf } from '../../cell/state/accessors.ts';
+import { areFilesMissed, presentHolders, takenFiles } from '../../cell/state/copies.ts';
+import { listedFile, producersOf } from '../../cell/rules/foreach.ts';
+import type { Requirement } from '../../cell/spec/matching.ts';
+import { sessionFits } from '../../cell/state/node-capacity.ts';
 import {
   isFinal,
   isRunFinal,
   type CellState,
   type ModuleRecord,
   type RunRecord,
-} from '../cell/state/state.ts';
-import type { NodeId } from '../lib/ids.ts';
-import type { Slice } from '../lib/slice.ts';
-import { moduleLabel } from './explain-words.ts';
-import { NAMES_SHOWN_MAX } from './limits.ts';
+} from '../../cell/state/state.ts';
+import type { NodeId } from '../../lib/ids.ts';
+import type { Slice } from '../../lib/slice.ts';
+import { moduleLabel } from './format.ts';
+import { NAMES_SHOWN_MAX } from '../limits.ts';
 
 /** Some modules: how many there are, and the first of them as `ab3d/encode`. */
 export interface Affected {

@@ -1,7 +1,7 @@
 /** Files of a rehearsal: names and sizes that nobody ever has, where they are, and when they arrive. */
-import { ENTRIES_PER_RECORD_MAX, FILES_PER_MODULE_MAX } from '../cell/spec/limits.ts';
-import type { FilesRef, InputSpec, Json, ModuleFiles } from '../cell/spec/types.ts';
-import type { Cid } from '../lib/ids.ts';
+import { ENTRIES_PER_RECORD_MAX, FILES_PER_MODULE_MAX } from '../../cell/spec/limits.ts';
+import type { FilesRef, InputSpec, Json, ModuleFiles } from '../../cell/spec/types.ts';
+import type { Cid } from '../../lib/ids.ts';
 
 /** A file that modules take. Those with the same takers may as well be one. */
 export interface Carried {

@@ -1,6 +1,6 @@
 /** What is known of conditions before a run begins. */
-import { countingNeeds, hasConditions, SKIPPED, SUCCESS } from '../cell/state/conditions.ts';
-import type { ModuleSpec } from '../cell/spec/types.ts';
+import { countingNeeds, hasConditions, SKIPPED, SUCCESS } from '../../cell/state/conditions.ts';
+import type { ModuleSpec } from '../../cell/spec/types.ts';
 import { planWaves } from './waves.ts';
 
 /** Positions of the modules that are skipped when nothing fails. One whose `if` reads what others leave counts as executed. */

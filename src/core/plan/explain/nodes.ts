@@ -1,13 +1,13 @@
 /** What each node could do for a module now, and what all of them together mean for it. */
-import { lacking, MILLI, totalMilliCpu, type Requirement } from '../cell/spec/matching.ts';
-import type { CellState, SessionRecord } from '../cell/state/state.ts';
-import type { RunningClaim } from '../cell/spec/types.ts';
-import type { Fence, NodeId, SessionId } from '../lib/ids.ts';
-import { sizeText } from '../lib/size-text.ts';
+import { lacking, MILLI, totalMilliCpu, type Requirement } from '../../cell/spec/matching.ts';
+import type { CellState, SessionRecord } from '../../cell/state/state.ts';
+import type { RunningClaim } from '../../cell/spec/types.ts';
+import type { Fence, NodeId, SessionId } from '../../lib/ids.ts';
+import { sizeText } from '../../lib/size-text.ts';
 import type { Reason } from './explain.ts';
-import type { Competition } from './explain-ahead.ts';
-import { stoppingCount } from './explain-grace.ts';
-import { counted, listed, span } from './explain-words.ts';
+import type { Competition } from './ahead.ts';
+import { stoppingCount } from './grace.ts';
+import { counted, listed, span } from './format.ts';
 
 /** A session as whoever leads knows it, beyond the log. */
 export interface NodeOutlook {

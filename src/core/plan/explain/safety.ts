@@ -2,9 +2,9 @@
  * How safe the queue is, in words: which machines may be lost now, and how to be able to lose more. `status`, the page and the
  * start of a node say what stands here.
  */
-import { sizeText } from '../lib/size-text.ts';
-import { majorityOf } from '../raft/quorum.ts';
-import { counted } from './explain-words.ts';
+import { sizeText } from '../../lib/size-text.ts';
+import { majorityOf } from '../../raft/quorum.ts';
+import { counted } from './format.ts';
 
 export interface Seats {
   /** Machines that vote, also those that are gone. */

@@ -1,12 +1,12 @@
 /** Why a module goes where it goes, in words and figures. */
-import type { ModuleRecord } from '../cell/state/state.ts';
-import type { NodeId } from '../lib/ids.ts';
-import { secondsText } from '../lib/seconds-text.ts';
-import { sizeText } from '../lib/size-text.ts';
+import type { ModuleRecord } from '../../cell/state/state.ts';
+import type { NodeId } from '../../lib/ids.ts';
+import { secondsText } from '../../lib/seconds-text.ts';
+import { sizeText } from '../../lib/size-text.ts';
 import type { Reason } from './explain.ts';
-import { listed } from './explain-words.ts';
-import { ELSEWHERE_WAIT_MS_MAX, HOLDER_WAIT_MS_MAX } from './limits.ts';
-import type { NodeEstimate, Placement } from './placer.ts';
+import { listed } from './format.ts';
+import { ELSEWHERE_WAIT_MS_MAX, HOLDER_WAIT_MS_MAX } from '../limits.ts';
+import type { NodeEstimate, Placement } from '../placer.ts';
 
 /** What whoever leads knows of it: the planner's own figures. */
 export interface PlacementSource {

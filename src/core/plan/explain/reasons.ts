@@ -6,17 +6,17 @@ import {
   hasRivals,
   waitsWithGroup,
   yieldProblem,
-} from '../cell/state/remote-executions.ts';
-import { liveClaims, moduleName, specOf } from '../cell/state/accessors.ts';
-import { conditionText, isMet } from '../cell/state/conditions.ts';
-import { isNotMadeAgain } from '../cell/state/copies.ts';
-import { isOwnKey, itemsText } from '../cell/rules/foreach.ts';
-import { aheadOf } from '../cell/rules/groups.ts';
-import { runPolicy } from '../cell/spec/policy.ts';
-import { publicIdOf } from '../cell/state/lineage.ts';
-import { parseRunId } from '../cell/spec/run-id.ts';
-import { absentNodes } from '../cell/merge/diverged-cells.ts';
-import { holdersOf, limitsOf } from '../cell/state/permits.ts';
+} from '../../cell/state/remote-executions.ts';
+import { liveClaims, moduleName, specOf } from '../../cell/state/accessors.ts';
+import { conditionText, isMet } from '../../cell/state/conditions.ts';
+import { isNotMadeAgain } from '../../cell/state/copies.ts';
+import { isOwnKey, itemsText } from '../../cell/rules/foreach.ts';
+import { aheadOf } from '../../cell/rules/groups.ts';
+import { runPolicy } from '../../cell/spec/policy.ts';
+import { publicIdOf } from '../../cell/state/lineage.ts';
+import { parseRunId } from '../../cell/spec/run-id.ts';
+import { absentNodes } from '../../cell/merge/diverged-cells.ts';
+import { holdersOf, limitsOf } from '../../cell/state/permits.ts';
 import {
   moduleAt,
   type CellState,
@@ -24,16 +24,16 @@ import {
   type Pause,
   type RunRecord,
   type Seat,
-} from '../cell/state/state.ts';
-import type { Limit } from '../cell/spec/types.ts';
-import { sizeText } from '../lib/size-text.ts';
-import { isAsked } from '../cell/state/waves.ts';
-import { shellWord } from '../lib/shell-word.ts';
-import { absentSources } from './absent-inputs.ts';
+} from '../../cell/state/state.ts';
+import type { Limit } from '../../cell/spec/types.ts';
+import { sizeText } from '../../lib/size-text.ts';
+import { isAsked } from '../../cell/state/waves.ts';
+import { shellWord } from '../../lib/shell-word.ts';
+import { absentSources } from '../absent-inputs.ts';
 import type { Reason } from './explain.ts';
-import { failedService } from './explain-services.ts';
-import { counted, listed, nodeName, moduleLabel, onNode, ordinal, span } from './explain-words.ts';
-import { NAMES_SHOWN_MAX } from './limits.ts';
+import { failedService } from './services.ts';
+import { counted, listed, nodeName, moduleLabel, onNode, ordinal, span } from './format.ts';
+import { NAMES_SHOWN_MAX } from '../limits.ts';
 
 /** Why a module waits for others. */
 export function waitingReasons(state: CellState, module: ModuleRecord, now: number): Reason[] {

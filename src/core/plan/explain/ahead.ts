@@ -1,18 +1,18 @@
 /** Who goes first: ready modules of higher priority that could take the same room. Without the aging of the planner, which rises by what it remembers. */
-import { admissionProblem } from '../cell/state/admission.ts';
-import { specOf } from '../cell/state/accessors.ts';
-import { sessionFits } from '../cell/state/node-capacity.ts';
-import { modulePolicy, PRIORITY_MAX, runPolicy } from '../cell/spec/policy.ts';
-import type { Requirement } from '../cell/spec/matching.ts';
+import { admissionProblem } from '../../cell/state/admission.ts';
+import { specOf } from '../../cell/state/accessors.ts';
+import { sessionFits } from '../../cell/state/node-capacity.ts';
+import { modulePolicy, PRIORITY_MAX, runPolicy } from '../../cell/spec/policy.ts';
+import type { Requirement } from '../../cell/spec/matching.ts';
 import {
   countOf,
   isRunFinal,
   type CellState,
   type RunRecord,
   type SessionRecord,
-} from '../cell/state/state.ts';
-import type { ModuleSpec, RunSpec } from '../cell/spec/types.ts';
-import { EXPLAIN_SCAN_MODULES_MAX } from './limits.ts';
+} from '../../cell/state/state.ts';
+import type { ModuleSpec, RunSpec } from '../../cell/spec/types.ts';
+import { EXPLAIN_SCAN_MODULES_MAX } from '../limits.ts';
 
 /** 1 to 10, 10 first. */
 export function priorityOf(spec: RunSpec, module: ModuleSpec): number {

@@ -1,7 +1,7 @@
 /** A pipeline seen as a whole, before it runs: what `pipeline plan` shows. */
-import { childrenOf, topologicalOrder } from '../cell/spec/needs.ts';
-import type { ModuleSpec } from '../cell/spec/types.ts';
-import { expectedDurations, remainingPaths } from './durations.ts';
+import { childrenOf, topologicalOrder } from '../../cell/spec/needs.ts';
+import type { ModuleSpec } from '../../cell/spec/types.ts';
+import { expectedDurations, remainingPaths } from '../durations.ts';
 import { lowerBoundMs, pathLengths, type Lengths } from './lower-bound.ts';
 import {
   rehearse,
@@ -9,7 +9,7 @@ import {
   type RehearsalOptions,
   type Rehearsed,
   type Worker,
-} from './rehearsal.ts';
+} from './dry-run.ts';
 import { planWaves } from './waves.ts';
 
 export interface Outline {

@@ -2,11 +2,11 @@
  * Why a module is not running, in words that name what would help: what keeps it whatever the node, and what each node
  * could do for it. Pure: whoever asks says what time it is and what is known of the sessions beyond the log.
  */
-import { moduleName, openNeeds, specOf } from '../cell/state/accessors.ts';
-import { isFault } from '../cell/state/conditions.ts';
-import { itemsText } from '../cell/rules/foreach.ts';
-import { titlesField } from '../cell/spec/item-names.ts';
-import { limitsOf } from '../cell/state/permits.ts';
+import { moduleName, openNeeds, specOf } from '../../cell/state/accessors.ts';
+import { isFault } from '../../cell/state/conditions.ts';
+import { itemsText } from '../../cell/rules/foreach.ts';
+import { titlesField } from '../../cell/spec/item-names.ts';
+import { limitsOf } from '../../cell/state/permits.ts';
 import {
   countOf,
   isFinal,
@@ -15,34 +15,34 @@ import {
   type CellState,
   type ModuleRecord,
   type RunRecord,
-} from '../cell/state/state.ts';
-import type { ModuleSpec } from '../cell/spec/types.ts';
-import type { Fence, NodeId, RunNumber, SessionId } from '../lib/ids.ts';
-import { memoryText } from '../lib/memory-text.ts';
-import { sizeText } from '../lib/size-text.ts';
-import type { Slice } from '../lib/slice.ts';
-import { Competition, priorityOf } from './explain-ahead.ts';
-import { isStopping, overdueText, stoppingText } from './explain-grace.ts';
-import { inputPlaces, missingBytes, type InputPlaces } from './locality.ts';
+} from '../../cell/state/state.ts';
+import type { ModuleSpec } from '../../cell/spec/types.ts';
+import type { Fence, NodeId, RunNumber, SessionId } from '../../lib/ids.ts';
+import { memoryText } from '../../lib/memory-text.ts';
+import { sizeText } from '../../lib/size-text.ts';
+import type { Slice } from '../../lib/slice.ts';
+import { Competition, priorityOf } from './ahead.ts';
+import { isStopping, overdueText, stoppingText } from './grace.ts';
+import { inputPlaces, missingBytes, type InputPlaces } from '../locality.ts';
 import {
   nodeStands,
   placementReason,
   type NodeAnswer,
   type NodeOutlook,
   type NodeStand,
-} from './explain-nodes.ts';
+} from './nodes.ts';
 import {
   avoidedReason,
   holderReason,
   placementShown,
   type PlacementShown,
   type PlacementSource,
-} from './explain-placement.ts';
-import { admissionReasons, fileReasons, memoryReason, waitingReasons } from './explain-reasons.ts';
-import { awaitedService, failedService } from './explain-services.ts';
-import { listed, nodeName, onNode, span } from './explain-words.ts';
-import { EXPLAIN_GROUP_NAMES_MAX, EXPLAIN_GROUPS_MAX, FETCHED_BYTES_MIN } from './limits.ts';
-import { triedNodes } from './tried.ts';
+} from './placement.ts';
+import { admissionReasons, fileReasons, memoryReason, waitingReasons } from './reasons.ts';
+import { awaitedService, failedService } from './services.ts';
+import { listed, nodeName, onNode, span } from './format.ts';
+import { EXPLAIN_GROUP_NAMES_MAX, EXPLAIN_GROUPS_MAX, FETCHED_BYTES_MIN } from '../limits.ts';
+import { triedNodes } from '../tried.ts';
 
 export type ReasonCode =
   | 'needs'

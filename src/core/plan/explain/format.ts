@@ -1,8 +1,8 @@
 /** The words of explanations: lists, spans of time, sizes, who is where. */
-import { moduleTitle } from '../cell/spec/item-names.ts';
-import type { CellState, ModuleRecord } from '../cell/state/state.ts';
-import type { NodeId } from '../lib/ids.ts';
-import { NAMES_SHOWN_MAX } from './limits.ts';
+import { moduleTitle } from '../../cell/spec/item-names.ts';
+import type { CellState, ModuleRecord } from '../../cell/state/state.ts';
+import type { NodeId } from '../../lib/ids.ts';
+import { NAMES_SHOWN_MAX } from '../limits.ts';
 
 /** `a`, `a and b`, `a, b, c, d and 12 more`. */
 export function listed(names: readonly string[]): string {

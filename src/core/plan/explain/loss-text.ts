@@ -1,8 +1,8 @@
 /** The loss of a node, in sentences. */
-import { majorityOf } from '../raft/quorum.ts';
-import type { NodeId } from '../lib/ids.ts';
-import { sizeText } from '../lib/size-text.ts';
-import { counted, listed } from './explain-words.ts';
+import { majorityOf } from '../../raft/quorum.ts';
+import type { NodeId } from '../../lib/ids.ts';
+import { sizeText } from '../../lib/size-text.ts';
+import { counted, listed } from './format.ts';
 import type { Affected, WorkLoss } from './loss.ts';
 
 interface Voter {
