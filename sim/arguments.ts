@@ -1,6 +1,6 @@
 /** The command line of the simulator. Anything that does not fit is an error that quotes it and says what would. */
-import { suggest } from '../src/pipeline/suggest.ts';
-import { parseDuration } from '../src/pipeline/units.ts';
+import { suggest } from '../src/pipeline/text/suggest.ts';
+import { parseDuration } from '../src/pipeline/text/units.ts';
 import { mutants } from './mutants/list.ts';
 import { readDurations, type Durations } from './own-pipeline/durations.ts';
 

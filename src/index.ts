@@ -21,14 +21,14 @@ export type {
   RetryEnd,
   Size,
 } from './pipeline/builder.ts';
-export { compileRun } from './pipeline/compile.ts';
-export type { BlobPlace } from './pipeline/param-files.ts';
-export type { FileOptions } from './pipeline/submit-files.ts';
+export { compileRun } from './pipeline/compile/compile.ts';
+export type { BlobPlace } from './pipeline/files/param-files.ts';
+export type { FileOptions } from './pipeline/files/submit-files.ts';
 export { expandPipeline, loadPipeline, type PipelineText } from './pipeline/load.ts';
-export type { ParamSpec, Pipeline, PipelineModule } from './pipeline/model.ts';
-export { resolveParams } from './pipeline/params.ts';
-export type { Problem } from './pipeline/problems.ts';
-export { pipelineSchema } from './pipeline/schema.ts';
+export type { ParamSpec, Pipeline, PipelineModule } from './pipeline/model/model.ts';
+export { resolveParams } from './pipeline/model/params.ts';
+export type { Problem } from './pipeline/text/problems.ts';
+export { pipelineSchema } from './pipeline/print/schema.ts';
 export type { ModuleContext, ModuleFunction } from './ports/module-function.ts';
 
 // What they work on

@@ -15,7 +15,7 @@ import {
   type OptionFlag,
 } from './options/definitions.ts';
 import { OPTION_VALUES_MAX, SLOTS_MAX } from './options/limits.ts';
-import { suggest } from './pipeline/suggest.ts';
+import { suggest } from './pipeline/text/suggest.ts';
 import { timingProfiles, type ProfileName } from './options/timing.ts';
 import { takeovers, type Takeover } from './runtime/init.ts';
 import {

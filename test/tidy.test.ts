@@ -262,7 +262,7 @@ const exceptions = new Set([
   'src/web/log-window.ts → src/core/lib/json-text.ts',
   'src/web/log-window.ts → src/core/lib/seen-text.ts',
   'src/web/new-run-model.ts → src/core/lib/shell-word.ts',
-  'src/web/new-run-model.ts → src/pipeline/decode-text.ts',
+  'src/web/new-run-model.ts → src/pipeline/text/decode-text.ts',
   'src/web/submit.ts → src/core/lib/uuid-v7.ts',
 ]);
 

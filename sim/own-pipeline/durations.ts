@@ -1,7 +1,7 @@
 /** How long the modules of somebody's pipeline take in the simulator, which executes none of them. */
 import type { ModuleSpec } from '../../src/core/cell/spec/types.ts';
-import { suggest } from '../../src/pipeline/suggest.ts';
-import { DURATION_FORM, parseDuration } from '../../src/pipeline/units.ts';
+import { suggest } from '../../src/pipeline/text/suggest.ts';
+import { DURATION_FORM, parseDuration } from '../../src/pipeline/text/units.ts';
 
 export interface Durations {
   /** Of modules that are not named and declare none, ms. */

@@ -1,6 +1,6 @@
 /** `npm run sim -- --pipeline FILE`: what would a partition do to this pipeline? */
 import { readFileSync } from 'node:fs';
-import { compileRun } from '../../src/pipeline/compile.ts';
+import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
 import type { MainArguments, PipelineArguments } from '../arguments.ts';
 import { EXIT_OK, EXIT_PENDING, EXIT_RUN_FAILED, EXIT_USAGE, exitCodeOf } from '../exit-codes.ts';

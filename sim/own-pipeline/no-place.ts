@@ -1,6 +1,6 @@
 /** Where the files and the code of a simulated run are put: nowhere. Nothing is executed, so that only their sizes are looked at. */
 import { stat } from 'node:fs/promises';
-import type { BlobPlace, NamedBlob } from '../../src/pipeline/param-files.ts';
+import type { BlobPlace, NamedBlob } from '../../src/pipeline/files/param-files.ts';
 import { cidOf, DIGEST_BYTES } from '../../src/protocol/cid.ts';
 
 const cid = cidOf('raw', new Uint8Array(DIGEST_BYTES));

@@ -1,6 +1,6 @@
 /** What came of somebody's run, against the same run without faults. */
 import type { RunRecord } from '../../src/core/cell/state/state.ts';
-import { formatDuration } from '../../src/pipeline/units.ts';
+import { formatDuration } from '../../src/pipeline/text/units.ts';
 import type { ExecutionRecord } from '../ledger.ts';
 import type { Reign } from '../timeline/leadership.ts';
 import { readable } from '../timeline/names.ts';

@@ -13,8 +13,8 @@
  * 8s   slow n1 20ms             each turn of its event loop takes so long
  * ```
  */
-import { suggest } from '../../src/pipeline/suggest.ts';
-import { DURATION_FORM, parseDuration } from '../../src/pipeline/units.ts';
+import { suggest } from '../../src/pipeline/text/suggest.ts';
+import { DURATION_FORM, parseDuration } from '../../src/pipeline/text/units.ts';
 
 /** A node by its position, or whoever it is at that moment: the leader, a node that does not lead, all. */
 export type Target = number | 'leader' | 'follower' | 'all';

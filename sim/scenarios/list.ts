@@ -1,5 +1,5 @@
 /** All scenarios by name. A new one is a file in this folder and a line here. */
-import { suggest } from '../../src/pipeline/suggest.ts';
+import { suggest } from '../../src/pipeline/text/suggest.ts';
 import { addedWhileDown } from './added-while-down.ts';
 import { appliedOnce } from './applied-once.ts';
 import { blackout } from './blackout.ts';

@@ -7,7 +7,7 @@ import type { Cid } from '../core/lib/ids.ts';
 import { isSkeinError, SkeinError } from '../errors.ts';
 import { SourceFile } from '../io/blobs/source-file.ts';
 import type { BlobDoor } from '../io/blobs/uploads.ts';
-import type { NamedBlob } from '../pipeline/param-files.ts';
+import type { NamedBlob } from '../pipeline/files/param-files.ts';
 import type {
   BlobListJson,
   BlobMissingJson,

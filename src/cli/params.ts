@@ -67,7 +67,7 @@ async function readParamsFile(
   if (bytes.byteLength > PARAMS_FILE_BYTES_MAX)
     refuse(file, `it has more than ${PARAMS_FILE_BYTES_MAX} bytes`);
   const text = textOf(bytes, file, 'PARAM_INVALID');
-  const { readParamsText } = await import('../pipeline/params-text.ts');
+  const { readParamsText } = await import('../pipeline/text/params-text.ts');
   return readParamsText(text, file);
 }
 

@@ -2,7 +2,7 @@
 import { InvalidArgumentError, type Command } from 'commander';
 import type { Workers } from '../core/plan/preview/schedule.ts';
 import { SkeinError } from '../errors.ts';
-import { parseSize, SIZE_FORM } from '../pipeline/units.ts';
+import { parseSize, SIZE_FORM } from '../pipeline/text/units.ts';
 import type { EndpointFlags } from './endpoints.ts';
 import { exitCodes, type ExitCode } from './exit-codes.ts';
 import { line, type CliIo } from './io.ts';
@@ -45,7 +45,7 @@ export function addPlan(command: Command, context: VerbContext): void {
 
 async function plan(io: CliIo, file: string, flags: PlanFlags): Promise<ExitCode> {
   const [{ formatPlan, planData }, spec] = await Promise.all([
-    import('../pipeline/plan-text.ts'),
+    import('../pipeline/print/plan-text.ts'),
     compileFile(io, file, flags),
   ]);
   const workers = workersOf(flags);

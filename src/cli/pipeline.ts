@@ -48,7 +48,7 @@ export const addPipeline: AddVerb = (program, context) => {
   ).action(
     action(context, async (file: string, flags: GraphFlags): Promise<ExitCode> => {
       const [{ formatGraph }, spec] = await Promise.all([
-        import('../pipeline/graph.ts'),
+        import('../pipeline/model/graph.ts'),
         compileFile(io, file, flags),
       ]);
       const graph = formatGraph(spec, flags.format);
@@ -63,7 +63,7 @@ export const addPipeline: AddVerb = (program, context) => {
     .description('the JSON Schema of pipeline files, for editors')
     .action(
       action(context, async (): Promise<ExitCode> => {
-        const { pipelineSchema } = await import('../pipeline/schema.ts');
+        const { pipelineSchema } = await import('../pipeline/print/schema.ts');
         printData(io, 'json', pipelineSchema());
         return ok;
       }),

@@ -49,7 +49,7 @@ async function refuseWords(queue: Command, words: readonly string[]): Promise<ne
     queue.error(`error: too many arguments for 'stats': ${words.join(' ')}`, {
       code: 'commander.excessArguments',
     });
-  const { suggest } = await import('../pipeline/suggest.ts');
+  const { suggest } = await import('../pipeline/text/suggest.ts');
   const [word = ''] = words;
   const meant = suggest(
     word,

@@ -1,6 +1,6 @@
 /** What the command line reads: standard input whole, and bytes as text. */
 import { SkeinError, type ErrorCode } from '../errors.ts';
-import { decodeText } from '../pipeline/decode-text.ts';
+import { decodeText } from '../pipeline/text/decode-text.ts';
 import type { CliIo } from './io.ts';
 
 /** Standard input, `-` in place of a file. */

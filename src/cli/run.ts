@@ -11,7 +11,7 @@ import { isSkeinError, SkeinError } from '../errors.ts';
 import { NoUploads, Uploads } from '../io/blobs/uploads.ts';
 import type { AcceptedJson, RunJson } from '../io/http/run-views.ts';
 import { cacheRoot } from '../io/paths.ts';
-import type { CompileOptions } from '../pipeline/compile.ts';
+import type { CompileOptions } from '../pipeline/compile/compile.ts';
 import { doorOf } from './blob.ts';
 import type { Client } from './client.ts';
 import { exitCodes, type ExitCode } from './exit-codes.ts';
@@ -23,7 +23,7 @@ import { givenParams, onlyOption, type ParamFlags } from './params.ts';
 import { readAll, textOf } from './read-text.ts';
 import { newRequestKey } from './request-key.ts';
 import { bringResults, checkOut } from './results.ts';
-import { withOverrides, type PolicyOverrides } from '../pipeline/policy.ts';
+import { withOverrides, type PolicyOverrides } from '../pipeline/compile/policy.ts';
 import { UploadMeter } from './upload-meter.ts';
 import {
   action,
@@ -208,10 +208,10 @@ async function compileSource(
   const [{ loadPipeline }, { compileRun }, { keptPipeline }, { withOrigin }, { doubtsOf }] =
     await Promise.all([
       import('../pipeline/load.ts'),
-      import('../pipeline/compile.ts'),
-      import('../pipeline/only.ts'),
-      import('../pipeline/origin.ts'),
-      import('../pipeline/doubts.ts'),
+      import('../pipeline/compile/compile.ts'),
+      import('../pipeline/compile/only.ts'),
+      import('../pipeline/compile/origin.ts'),
+      import('../pipeline/check/warnings.ts'),
     ]);
   // As typed, so that messages name it so.
   const pipeline = await loadPipeline(

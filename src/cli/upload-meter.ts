@@ -1,7 +1,7 @@
 /** How much of the files that go to a node has been sent. */
 import { Readable } from 'node:stream';
 import { estimate, size } from './format.ts';
-import type { SourceProgress } from '../pipeline/submit-source.ts';
+import type { SourceProgress } from '../pipeline/files/submit-source.ts';
 import { line, type CliIo } from './io.ts';
 import { ProgressLine } from './progress-line.ts';
 

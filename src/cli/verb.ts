@@ -2,7 +2,7 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { isSkeinError } from '../errors.ts';
 import { parseTimeout } from '../options/values.ts';
-import { DURATION_FORM, parseDuration } from '../pipeline/units.ts';
+import { DURATION_FORM, parseDuration } from '../pipeline/text/units.ts';
 import { Client } from './client.ts';
 import { findEndpoints, type EndpointFlags } from './endpoints.ts';
 import type { ExitCode } from './exit-codes.ts';

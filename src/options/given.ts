@@ -1,7 +1,7 @@
 /** Options that a program gives to `createNode`: names and kinds are checked, as those of the command line are. */
 import { inspect } from 'node:util';
 import { SkeinError } from '../errors.ts';
-import { suggest } from '../pipeline/suggest.ts';
+import { suggest } from '../pipeline/text/suggest.ts';
 
 type Kind = readonly [form: string, fits: (value: unknown) => boolean];
 

@@ -1,6 +1,6 @@
 /** Values of options that no shell has read: env files keep quotes, carriage returns and `~` as they are, and so does what stands behind `=`. */
 import { homedir } from 'node:os';
-import { inHome } from '../pipeline/find-files.ts';
+import { inHome } from '../pipeline/files/find-files.ts';
 import { definitions } from './definitions.ts';
 import { invalid } from './values.ts';
 

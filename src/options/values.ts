@@ -2,7 +2,7 @@
 import { isIP } from 'node:net';
 import { multiaddr } from '@multiformats/multiaddr';
 import { SkeinError } from '../errors.ts';
-import { DURATION_FORM, parseDuration, parseSize, SIZE_FORM } from '../pipeline/units.ts';
+import { DURATION_FORM, parseDuration, parseSize, SIZE_FORM } from '../pipeline/text/units.ts';
 import type { BlobQuota } from '../runtime/blobs/quota.ts';
 import {
   ADDRESS_LENGTH_MAX,

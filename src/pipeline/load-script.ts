@@ -6,9 +6,9 @@ import { pathToFileURL } from 'node:url';
 import { build, type Plugin } from 'esbuild';
 import { programPath } from '../programs.ts';
 import { isDefinedPipeline, type DefinedPipeline } from './builder.ts';
-import { bundleFailed } from './bundle.ts';
-import { decodeText } from './decode-text.ts';
-import { NOWHERE, Problems } from './problems.ts';
+import { bundleFailed } from './files/bundle.ts';
+import { decodeText } from './text/decode-text.ts';
+import { NOWHERE, Problems } from './text/problems.ts';
 
 /** @throws SkeinError PIPELINE_INVALID, BUNDLE_FAILED */
 export async function importPipelineScript(file: string): Promise<DefinedPipeline> {

@@ -3,18 +3,18 @@ import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { SkeinError } from '../errors.ts';
 import { isDefinedPipeline, type DefinedPipeline } from './builder.ts';
-import { checkPipeline, type Source } from './check.ts';
-import { decodeText } from './decode-text.ts';
-import { readText, readValue, type InputEntry, type InputNode } from './input.ts';
+import { checkPipeline, type Source } from './check/check.ts';
+import { decodeText } from './text/decode-text.ts';
+import { readText, readValue, type InputEntry, type InputNode } from './text/input.ts';
 import { PART_FILES_MAX, PIPELINE_FILE_BYTES_MAX } from './limits.ts';
 import { importPipelineScript } from './load-script.ts';
-import type { Params, Pipeline } from './model.ts';
-import { NOWHERE, Problems } from './problems.ts';
-import { resolveParams } from './params.ts';
-import type { CommonSource } from './check-source.ts';
-import { loadEnvFiles } from './env-files.ts';
-import { checkModuleCount } from './count-modules.ts';
-import { isFile, loadParts } from './parts.ts';
+import type { Params, Pipeline } from './model/model.ts';
+import { NOWHERE, Problems } from './text/problems.ts';
+import { resolveParams } from './model/params.ts';
+import type { CommonSource } from './fields/source.ts';
+import { loadEnvFiles } from './files/env-files.ts';
+import { checkModuleCount } from './reusable/count-modules.ts';
+import { isFile, loadParts } from './reusable/load.ts';
 import { WorkLimit } from './work-limit.ts';
 
 export interface PipelineText {

@@ -5,7 +5,7 @@
  * Work is counted in steps of roughly 50 ns, so the same pipeline is accepted or refused on every machine.
  */
 import { PIPELINE_STEPS_MAX } from './limits.ts';
-import { NOWHERE, Problems } from './problems.ts';
+import { NOWHERE, Problems } from './text/problems.ts';
 
 /** Ends the work on a pipeline at once. Other problems are collected, but collecting these would take too long. */
 export class PipelineTooLarge extends Error {}

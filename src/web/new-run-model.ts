@@ -7,7 +7,7 @@ import type {
 } from '../io/http/pipeline-views.ts';
 import type { RunPipelineJson } from '../io/http/spec-views.ts';
 import { shellFile } from '../core/lib/shell-word.ts';
-import { decodeText } from '../pipeline/decode-text.ts';
+import { decodeText } from '../pipeline/text/decode-text.ts';
 import { get, Refusal, tell } from './api.ts';
 import { knownFiles, type KnownFiles, sendFiles, type SentFiles } from './sent-files.ts';
 import { Submitter, type Submission } from './submit.ts';

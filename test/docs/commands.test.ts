@@ -10,7 +10,7 @@ import test, { type TestContext } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import type { StartNode } from '../../src/io/running-node.ts';
 import type { NodeOptions } from '../../src/options.ts';
-import { compileRun } from '../../src/pipeline/compile.ts';
+import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
 import { TestBed } from '../cli/harness.ts';
 import { shell, startNode, type Said } from './support/cluster-of-one.ts';

@@ -5,7 +5,7 @@ import path from 'node:path';
 import test from 'node:test';
 import { Ajv } from 'ajv';
 import { parse } from 'yaml';
-import { pipelineSchema } from '../../src/pipeline/schema.ts';
+import { pipelineSchema } from '../../src/pipeline/print/schema.ts';
 import { failure, load } from './helpers.ts';
 
 const file = path.join(import.meta.dirname, 'bad-inputs.txt');

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { Concurrency, Json } from '../../src/core/cell/spec/types.ts';
-import { compileRun } from '../../src/pipeline/compile.ts';
+import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
-import { pipelineToJson } from '../../src/pipeline/to-json.ts';
+import { pipelineToJson } from '../../src/pipeline/print/to-json.ts';
 
 const HEAD = `name: site
 params: { target: { default: test }, version: { type: number, default: 3.10 } }

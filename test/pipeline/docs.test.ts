@@ -7,7 +7,7 @@ import path from 'node:path';
 import test from 'node:test';
 import { isSkeinError } from '../../src/errors.ts';
 import { NoUploads } from '../../src/io/blobs/uploads.ts';
-import { compileRun } from '../../src/pipeline/compile.ts';
+import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import {
   moduleKeys,
   paramKeys,
@@ -15,9 +15,9 @@ import {
   pipelineKeys,
   requiresKeys,
   retryKeys,
-} from '../../src/pipeline/keys.ts';
+} from '../../src/pipeline/model/keys.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
-import type { Pipeline } from '../../src/pipeline/model.ts';
+import type { Pipeline } from '../../src/pipeline/model/model.ts';
 import { pipelinePages } from '../docs/support/pages.ts';
 import { folderWith, repository } from './helpers.ts';
 

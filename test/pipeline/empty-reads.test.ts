@@ -1,7 +1,7 @@
 /** Goal: who misspells the name of a value hears of it, and who counts on a missing one does not. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { emptyReads } from '../../src/pipeline/empty-reads.ts';
+import { emptyReads } from '../../src/pipeline/check/unset-values.ts';
 
 const needs = {
   a: { outputs: { version: 7, size: '' } },

@@ -4,8 +4,8 @@ import test from 'node:test';
 import { data, wellKnownFunctions } from '@actions/expressions';
 import fc from 'fast-check';
 import type { Json } from '../../src/core/cell/spec/types.ts';
-import { compileRun } from '../../src/pipeline/compile.ts';
-import { evaluateEnv, evaluateOverParams } from '../../src/pipeline/expressions.ts';
+import { compileRun } from '../../src/pipeline/compile/compile.ts';
+import { evaluateEnv, evaluateOverParams } from '../../src/pipeline/expressions/expressions.ts';
 import { failure, load } from './helpers.ts';
 
 const SIZE = /a value exceeds the size limit of [\d,]+ characters/;

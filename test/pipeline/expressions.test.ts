@@ -4,8 +4,8 @@ import { execFileSync } from 'node:child_process';
 import test from 'node:test';
 import * as fc from 'fast-check';
 import type { Json } from '../../src/core/cell/spec/types.ts';
-import { compileRun } from '../../src/pipeline/compile.ts';
-import { evaluateEnv, type ExpressionContext } from '../../src/pipeline/expressions.ts';
+import { compileRun } from '../../src/pipeline/compile/compile.ts';
+import { evaluateEnv, type ExpressionContext } from '../../src/pipeline/expressions/expressions.ts';
 import { failure, load } from './helpers.ts';
 
 const context: ExpressionContext = {

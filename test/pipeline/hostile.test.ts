@@ -5,7 +5,7 @@ import * as fc from 'fast-check';
 import { stringify } from 'yaml';
 import { isSkeinError } from '../../src/errors.ts';
 import { definePipeline } from '../../src/pipeline/builder.ts';
-import { compileRun } from '../../src/pipeline/compile.ts';
+import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
 import { specProblem } from '../../src/core/cell/spec/run-spec.ts';
 import { goodCorpus } from './good-corpus.ts';

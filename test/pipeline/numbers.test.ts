@@ -4,8 +4,8 @@ import test from 'node:test';
 import type { Json, RunSpec } from '../../src/core/cell/spec/types.ts';
 import { compileTextWith } from '../../src/io/submissions/compile-text.ts';
 import { parseSubmission, specOfSubmission } from '../../src/io/submissions/read.ts';
-import { compileRun } from '../../src/pipeline/compile.ts';
-import { evaluateEnv } from '../../src/pipeline/expressions.ts';
+import { compileRun } from '../../src/pipeline/compile/compile.ts';
+import { evaluateEnv } from '../../src/pipeline/expressions/expressions.ts';
 import { NoUploads } from '../../src/io/blobs/uploads.ts';
 import { load, problemsOf } from './helpers.ts';
 

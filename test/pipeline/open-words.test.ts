@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { unknownAt } from '../../src/core/cell/spec/versioned-fields.ts';
-import { compileRun } from '../../src/pipeline/compile.ts';
-import { pipelineToJson } from '../../src/pipeline/to-json.ts';
+import { compileRun } from '../../src/pipeline/compile/compile.ts';
+import { pipelineToJson } from '../../src/pipeline/print/to-json.ts';
 import { failure, load, problemsOf } from './helpers.ts';
 
 const text = `

@@ -24,10 +24,10 @@ import type {
 } from '../../src/core/cell/spec/types.ts';
 import { drained } from '../../src/core/lib/slice.ts';
 import type { NodeBlobs } from '../../src/io/blobs/node-blobs.ts';
-import { compileRun } from '../../src/pipeline/compile.ts';
+import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
-import type { BlobPlace } from '../../src/pipeline/param-files.ts';
-import { pipelineToJson } from '../../src/pipeline/to-json.ts';
+import type { BlobPlace } from '../../src/pipeline/files/param-files.ts';
+import { pipelineToJson } from '../../src/pipeline/print/to-json.ts';
 import { decodeDetailsInSlices } from '../../src/protocol/details-codec.ts';
 import { testBlobs } from '../support/node-blobs.ts';
 import { failure, folderWith, load } from './helpers.ts';

@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import test, { type TestContext } from 'node:test';
 import type { Json, RunSpec } from '../../src/core/cell/spec/types.ts';
-import { compileRun } from '../../src/pipeline/compile.ts';
-import { evaluateEnv } from '../../src/pipeline/expressions.ts';
+import { compileRun } from '../../src/pipeline/compile/compile.ts';
+import { evaluateEnv } from '../../src/pipeline/expressions/expressions.ts';
 import { loadPipeline, withParts } from '../../src/pipeline/load.ts';
-import { pipelineToJson } from '../../src/pipeline/to-json.ts';
+import { pipelineToJson } from '../../src/pipeline/print/to-json.ts';
 import { failure, folderWith } from './helpers.ts';
 
 const ship = `

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import test, { type TestContext } from 'node:test';
-import { compileRun } from '../../src/pipeline/compile.ts';
+import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
-import type { Pipeline, PipelineModule } from '../../src/pipeline/model.ts';
+import type { Pipeline, PipelineModule } from '../../src/pipeline/model/model.ts';
 import { failure, folderWith } from './helpers.ts';
 
 const pack = `
@@ -162,7 +162,7 @@ modules: { count: { uses: ./count.ts } }`,
 });
 
 test('what it is put together to can be written as a file again', async (t) => {
-  const { pipelineToJson } = await import('../../src/pipeline/to-json.ts');
+  const { pipelineToJson } = await import('../../src/pipeline/print/to-json.ts');
   const pipeline = await loaded(t, main);
   const again = await loadPipeline({
     text: JSON.stringify(pipelineToJson(pipeline)),

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import test from 'node:test';
-import { decodeText } from '../../src/pipeline/decode-text.ts';
+import { decodeText } from '../../src/pipeline/text/decode-text.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
 import { failure, folderWith, load } from './helpers.ts';
 
@@ -50,7 +50,7 @@ test('code in an old code page is refused, in UTF-16 a pipeline is read', async 
   const script =
     'import { definePipeline } from "skein";\nexport default definePipeline({ modules: { a: { run: "echo café" } } });\n';
   const folder = await folderWith(t, { 'p.yaml': 'modules: { a: { uses: ./f.ts } }' });
-  const { compileRun } = await import('../../src/pipeline/compile.ts');
+  const { compileRun } = await import('../../src/pipeline/compile/compile.ts');
   const compile = async (): Promise<unknown> =>
     compileRun(await loadPipeline(path.join(folder, 'p.yaml')));
   for (const [bytes, says] of [

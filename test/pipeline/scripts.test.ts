@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import test from 'node:test';
 import { defineModule, definePipeline } from '../../src/pipeline/builder.ts';
-import { compileRun } from '../../src/pipeline/compile.ts';
+import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { expandPipeline, loadPipeline } from '../../src/pipeline/load.ts';
 import { failure, folderWith } from './helpers.ts';
 

@@ -4,8 +4,8 @@ import { execFileSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import path from 'node:path';
 import test from 'node:test';
-import { compileRun } from '../../src/pipeline/compile.ts';
-import { interpreterOf } from '../../src/pipeline/shebang.ts';
+import { compileRun } from '../../src/pipeline/compile/compile.ts';
+import { interpreterOf } from '../../src/pipeline/compile/shebang.ts';
 import { folderWith, load } from './helpers.ts';
 
 test('the program that is named', () => {

@@ -4,8 +4,8 @@ import { execFileSync } from 'node:child_process';
 import { symlink } from 'node:fs/promises';
 import path from 'node:path';
 import test, { type TestContext } from 'node:test';
-import { compileRun } from '../../src/pipeline/compile.ts';
-import { evaluateEnv } from '../../src/pipeline/expressions.ts';
+import { compileRun } from '../../src/pipeline/compile/compile.ts';
+import { evaluateEnv } from '../../src/pipeline/expressions/expressions.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
 import { failure, folderWith } from './helpers.ts';
 

@@ -9,11 +9,11 @@ import { filesOfParam } from '../../src/core/cell/spec/files.ts';
 import { specProblem } from '../../src/core/cell/spec/run-spec.ts';
 import { declaredParams, sourceParam } from '../../src/core/cell/spec/source.ts';
 import type { FileTree, RunSpec } from '../../src/core/cell/spec/types.ts';
-import { filesReadFirst } from '../../src/pipeline/beside.ts';
-import { compileRun } from '../../src/pipeline/compile.ts';
+import { filesReadFirst } from '../../src/pipeline/files/missing-sources.ts';
+import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
-import type { BlobPlace } from '../../src/pipeline/param-files.ts';
-import { heaviestFolder } from '../../src/pipeline/source-weight.ts';
+import type { BlobPlace } from '../../src/pipeline/files/param-files.ts';
+import { heaviestFolder } from '../../src/pipeline/files/source-weight.ts';
 import { testBlobs } from '../support/node-blobs.ts';
 import { failure, folderWith } from './helpers.ts';
 

@@ -4,7 +4,7 @@ import test from 'node:test';
 import { moduleTitle } from '../../src/core/cell/spec/item-names.ts';
 import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import type { Json } from '../../src/core/cell/spec/types.ts';
-import { compileRun } from '../../src/pipeline/compile.ts';
+import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { decodeSpec, encodeSpec } from '../../src/protocol/spec-codec.ts';
 import { succeeded, TestCell } from '../core/cell/cells.ts';
 import { failure, load } from './helpers.ts';

@@ -4,9 +4,9 @@ import test from 'node:test';
 import type { RunRecord } from '../../src/core/cell/state/state.ts';
 import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import { drained } from '../../src/core/lib/slice.ts';
-import { compileRun } from '../../src/pipeline/compile.ts';
+import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
-import { withOrigin } from '../../src/pipeline/origin.ts';
+import { withOrigin } from '../../src/pipeline/compile/origin.ts';
 import { encodeSpec } from '../../src/protocol/spec-codec.ts';
 import { asksFor } from '../../src/runtime/client/key-used.ts';
 

@@ -8,7 +8,7 @@ import { access, mkdir, readdir, realpath, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { FILES_COUNT_MAX } from '../../core/cell/spec/limits.ts';
 import type { FileMarks } from '../../core/cell/spec/types.ts';
-import { isWithin, linkTarget } from '../../pipeline/links.ts';
+import { isWithin, linkTarget } from '../../pipeline/files/links.ts';
 import { isSafePath } from '../../protocol/tree-codec.ts';
 import { copyWithHoles } from '../disk/holes.ts';
 import { readMarks } from '../file-marks.ts';

@@ -4,8 +4,8 @@ import fs, { chmod, lstat, readdir, realpath, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { FILES_COUNT_MAX } from '../../core/cell/spec/limits.ts';
 import type { FileMarks } from '../../core/cell/spec/types.ts';
-import { isWithin, linkTarget } from '../../pipeline/links.ts';
-import { suggest } from '../../pipeline/suggest.ts';
+import { isWithin, linkTarget } from '../../pipeline/files/links.ts';
+import { suggest } from '../../pipeline/text/suggest.ts';
 import { isSafePath } from '../../protocol/tree-codec.ts';
 import { readMarks } from '../file-marks.ts';
 

@@ -2,8 +2,8 @@
 import type { FastifyInstance } from 'fastify';
 import { SOURCE_VARIABLE } from '../../core/cell/spec/source.ts';
 import type { Json, RunSpec } from '../../core/cell/spec/types.ts';
-import { evaluateEnv } from '../../pipeline/expressions.ts';
-import { paramsAgain } from '../../pipeline/origin.ts';
+import { evaluateEnv } from '../../pipeline/expressions/expressions.ts';
+import { paramsAgain } from '../../pipeline/compile/origin.ts';
 import type { ModuleView, NodeApi } from '../../runtime/api.ts';
 import type { NodeBlobs } from '../blobs/node-blobs.ts';
 import { abortOf } from './abort-of.ts';

@@ -5,10 +5,10 @@ import { skippedAhead } from '../../core/plan/preview/predicted-skips.ts';
 import { unplaceable, type OfferedNode } from '../../core/plan/explain/unplaceable.ts';
 import { planWaves } from '../../core/plan/preview/waves.ts';
 import { isSkeinError, type SkeinError } from '../../errors.ts';
-import { compileRun } from '../../pipeline/compile.ts';
-import type { Pipeline } from '../../pipeline/model.ts';
-import { isFileType } from '../../pipeline/param-files.ts';
-import { withOverrides } from '../../pipeline/policy.ts';
+import { compileRun } from '../../pipeline/compile/compile.ts';
+import type { Pipeline } from '../../pipeline/model/model.ts';
+import { isFileType } from '../../pipeline/files/param-files.ts';
+import { withOverrides } from '../../pipeline/compile/policy.ts';
 import { wordsOf } from '../../records/module.ts';
 import { assumedTools, withoutTools } from '../capabilities/assumed-tools.ts';
 import type {

@@ -1,11 +1,11 @@
 /** A pipeline that came as text over HTTP. It has no folder: files next to it are on the sender's machine, or came with an earlier run. */
 import type { Json, RunSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
-import { compileRun, type CompileOptions } from '../../pipeline/compile.ts';
+import { compileRun, type CompileOptions } from '../../pipeline/compile/compile.ts';
 import { loadPipeline } from '../../pipeline/load.ts';
-import type { Pipeline } from '../../pipeline/model.ts';
-import { withOrigin, type Beside } from '../../pipeline/origin.ts';
-import type { BlobPlace } from '../../pipeline/param-files.ts';
+import type { Pipeline } from '../../pipeline/model/model.ts';
+import { withOrigin, type Beside } from '../../pipeline/compile/origin.ts';
+import type { BlobPlace } from '../../pipeline/files/param-files.ts';
 
 /** Makes a run of a pipeline file that came as text. @param from an earlier run, whose files beside the pipeline are taken. */
 export type CompileText = (

@@ -1,5 +1,5 @@
 /** What a node does for submissions that are read: it keeps their files, and knows those of earlier runs. */
-import { besideOf } from '../../pipeline/origin.ts';
+import { besideOf } from '../../pipeline/compile/origin.ts';
 import type { NodeApi } from '../../runtime/api.ts';
 import type { NodeBlobs } from '../blobs/node-blobs.ts';
 import type { SubmissionPlace } from './compile-text.ts';

@@ -1,6 +1,6 @@
 /** Workflows that people wrote for another system, as pipeline files. The format is told by what they hold. */
 import { SkeinError } from '../../errors.ts';
-import type { InputNode } from '../input.ts';
+import type { InputNode } from '../text/input.ts';
 import { PIPELINE_FILE_BYTES_MAX } from '../limits.ts';
 import { WorkLimit } from '../work-limit.ts';
 import { isArgo, readArgo } from './argo/argo.ts';

@@ -1,8 +1,8 @@
 /** `pipeline import`: what another engine recorded becomes a pipeline file. */
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import { PIPELINE_FILE_BYTES_MAX, TIMEOUT_MS_MAX } from '../limits.ts';
-import { quote } from '../problems.ts';
-import { formatDuration } from '../units.ts';
+import { quote } from '../text/problems.ts';
+import { formatDuration } from '../text/units.ts';
 import { JsonFields } from './json-fields.ts';
 import { SCALE_MAX, SCALE_MIN, WORKFLOW_FILE_BYTES_MAX } from './limits.ts';
 import { readWfFormat, type RecordedWorkflow } from './wf-format.ts';

@@ -1,6 +1,6 @@
 /** Reads values out of a parsed JSON document and keeps what is wrong with them, each with its path. */
 import { PROBLEMS_MAX } from '../limits.ts';
-import { Problems, quote, type ProblemDetail } from '../problems.ts';
+import { Problems, quote, type ProblemDetail } from '../text/problems.ts';
 import { pathText, placeOf, type JsonPath } from './json-place.ts';
 import { syntaxFault } from './json-syntax.ts';
 

@@ -2,7 +2,7 @@
  * Where in a JSON text a value stands. `JSON.parse` forgets it, and a parser that keeps places is twenty times slower:
  * so the place is looked for only when there is something to say about it.
  */
-import { NOWHERE, type Span } from '../problems.ts';
+import { NOWHERE, type Span } from '../text/problems.ts';
 
 /** Keys and positions from the root. */
 export type JsonPath = readonly (string | number)[];

@@ -1,6 +1,6 @@
 /** Short ways into what was read of another system's file. */
-import type { InputEntry, InputNode } from '../input.ts';
-import type { Span } from '../problems.ts';
+import type { InputEntry, InputNode } from '../text/input.ts';
+import type { Span } from '../text/problems.ts';
 
 export type Plain = string | number | boolean | null | readonly Plain[] | PlainMap;
 export interface PlainMap {

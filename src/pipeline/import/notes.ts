@@ -1,6 +1,6 @@
 /** What a pipeline cannot say of a file that is imported: each with its line, and what to do instead. */
-import type { InputNode } from '../input.ts';
-import { quote, type Span } from '../problems.ts';
+import type { InputNode } from '../text/input.ts';
+import { quote, type Span } from '../text/problems.ts';
 import { textOf, unread, type Unread } from './node.ts';
 import type { Sources } from './sources.ts';
 

@@ -1,5 +1,5 @@
 /** Commands put together from parts: quotes, and steps that leave nothing behind for the next. */
-import { hasExpression, parseTemplate } from '../expression-syntax.ts';
+import { hasExpression, parseTemplate } from '../expressions/syntax.ts';
 
 /** One word of a shell, whatever the text holds. */
 export function word(text: string): string {

@@ -1,8 +1,8 @@
 /** The texts that an import reads: the file itself, and those of the same repository that it takes parts from. */
 import { isSkeinError } from '../../errors.ts';
-import { readText, type InputEntry, type InputNode } from '../input.ts';
+import { readText, type InputEntry, type InputNode } from '../text/input.ts';
 import { PIPELINE_FILE_BYTES_MAX } from '../limits.ts';
-import { Problems, quote, type Span } from '../problems.ts';
+import { Problems, quote, type Span } from '../text/problems.ts';
 import { chargePipeline } from '../work-limit.ts';
 import { STEPS_PER_INCLUDE } from './limits.ts';
 import { documentsOf, withIndentedQuotes, withoutReferences } from './yaml-of-others.ts';

@@ -5,8 +5,8 @@
  * the graph or a duration wrong is refused.
  */
 import { DURATION_MS_MAX } from '../../core/cell/spec/limits.ts';
-import { didYouMean, quote } from '../problems.ts';
-import { suggest } from '../suggest.ts';
+import { didYouMean, quote } from '../text/problems.ts';
+import { suggest } from '../text/suggest.ts';
 import type { JsonFields, JsonMap } from './json-fields.ts';
 import { pathText, type JsonPath } from './json-place.ts';
 import { TASK_CORES_MAX, TASK_MEMORY_BYTES_MAX, WORKFLOW_TASKS_MAX } from './limits.ts';

@@ -1,6 +1,6 @@
 /** Pipelines whose modules keep the ledger. */
 import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
-import { compileRun } from '../../../src/pipeline/compile.ts';
+import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
 import { NOTE } from './ledger.ts';
 

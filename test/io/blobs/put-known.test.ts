@@ -11,7 +11,7 @@ import { nameOfBytes } from '../../../src/io/blobs/import-file.ts';
 import { KnownFiles } from '../../../src/io/blobs/known-files.ts';
 import { PACKED_BYTES_MAX } from '../../../src/io/blobs/pack.ts';
 import { putKnown, type KnownPlace } from '../../../src/io/blobs/put-known.ts';
-import type { LocalFile } from '../../../src/pipeline/find-source.ts';
+import type { LocalFile } from '../../../src/pipeline/files/find-source.ts';
 
 interface Bed {
   readonly folder: string;

@@ -9,7 +9,7 @@ import type { Cid } from '../../../src/core/lib/ids.ts';
 import { unpackCache } from '../../../src/io/executor/cache-archive.ts';
 import { cacheKeysWith, hashFiles } from '../../../src/io/executor/cache-keys.ts';
 import { shelfOf } from '../../../src/io/blobs/shelf.ts';
-import { evaluateEnv } from '../../../src/pipeline/expressions.ts';
+import { evaluateEnv } from '../../../src/pipeline/expressions/expressions.ts';
 import type { ExecutionCache, ExecutionInput } from '../../../src/ports/executor.ts';
 import { testBlobs } from '../../support/node-blobs.ts';
 import { bench, bundled, command, temporaryFolder, type ExecutionOptions } from './harness.ts';

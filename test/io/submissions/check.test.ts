@@ -9,7 +9,7 @@ import {
 } from '../../../src/io/http/pipeline-views.ts';
 import { checkPipelineText } from '../../../src/io/submissions/check.ts';
 import { SubmissionThreads } from '../../../src/io/submissions/threads.ts';
-import type { BlobPlace } from '../../../src/pipeline/param-files.ts';
+import type { BlobPlace } from '../../../src/pipeline/files/param-files.ts';
 import { FakeNode } from '../../support/fake-node.ts';
 
 const nodes: readonly OfferedNode[] = new FakeNode(['anser', 'branta']).members.map(

@@ -6,7 +6,7 @@ import { isSkeinError, SkeinError } from '../../../src/errors.ts';
 import { compileTextWith } from '../../../src/io/submissions/compile-text.ts';
 import { parseSubmission, specOfSubmission } from '../../../src/io/submissions/read.ts';
 import { SubmissionThreads } from '../../../src/io/submissions/threads.ts';
-import type { BlobPlace } from '../../../src/pipeline/param-files.ts';
+import type { BlobPlace } from '../../../src/pipeline/files/param-files.ts';
 import { decodeSpec } from '../../../src/protocol/spec-codec.ts';
 import { fakeSpec } from '../../support/fake-node.ts';
 

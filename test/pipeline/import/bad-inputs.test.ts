@@ -6,7 +6,7 @@ import { isSkeinError } from '../../../src/errors.ts';
 import { importWorkflow } from '../../../src/pipeline/import/import.ts';
 import { pathText, placeOf } from '../../../src/pipeline/import/json-place.ts';
 import { syntaxFault } from '../../../src/pipeline/import/json-syntax.ts';
-import type { Problem } from '../../../src/pipeline/problems.ts';
+import type { Problem } from '../../../src/pipeline/text/problems.ts';
 import { brief, failure } from '../helpers.ts';
 import { document, imported } from './support.ts';
 

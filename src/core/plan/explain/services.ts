@@ -1,5 +1,5 @@
 /**
- * What is known of the `services` of a module. They are a part of its command (`pipeline/services.ts`), so nodes know of them
+ * What is known of the `services` of a module. They are a part of its command (`pipeline/fields/services.ts`), so nodes know of them
  * only what that says: as its progress while it waits for one, and as a printed line when one fails.
  */
 import type { Outcome } from '../../cell/spec/types.ts';

@@ -1,5 +1,5 @@
 /** Argo Workflows: the tasks of the first template become modules, templates within it are written out. */
-import type { InputNode } from '../../input.ts';
+import type { InputNode } from '../../text/input.ts';
 import { Draft } from '../draft.ts';
 import { at, entriesOf, has, itemsOf, textAt, textOf, textsOf, type Plain } from '../node.ts';
 import { nothing, type Hints, type Notes } from '../notes.ts';

@@ -1,5 +1,5 @@
 /** `depends` and `when` of Argo in the words of `if`. */
-import { literal } from '../../renaming.ts';
+import { literal } from '../../expressions/renaming.ts';
 
 /** The modules that a task has become: what comes after it needs the last ones. */
 export interface Task {

@@ -1,5 +1,5 @@
 /** Artifacts and files with values: below the work folder, since other modules on the same machine have the same /tmp. */
-import type { InputNode } from '../../input.ts';
+import type { InputNode } from '../../text/input.ts';
 import { at, itemsOf, taken, textAt, type Plain } from '../node.ts';
 import type { Notes } from '../notes.ts';
 import { word } from '../shell-text.ts';

@@ -1,5 +1,5 @@
 /** `onExit` and `hooks`: modules that are executed when others have ended. */
-import type { InputNode } from '../../input.ts';
+import type { InputNode } from '../../text/input.ts';
 import { at, itemsOf, namedIn, taken, textAt } from '../node.ts';
 import type { Notes } from '../notes.ts';
 import { needOf } from './conditions.ts';

@@ -1,6 +1,6 @@
 /** `withItems`, `withParam` and `withSequence`: lists for `foreach`. */
-import { hasExpression } from '../../expression-syntax.ts';
-import type { InputNode } from '../../input.ts';
+import { hasExpression } from '../../expressions/syntax.ts';
+import type { InputNode } from '../../text/input.ts';
 import { at, plainOf, textAt, textBelow, type Plain } from '../node.ts';
 
 const SEQUENCE_MAX = 10_000;

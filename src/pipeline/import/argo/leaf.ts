@@ -1,7 +1,7 @@
 /** A template that executes something, as the command and the limits of a module. */
 import { outOfSingleQuotes, group, hereScript, word } from '../shell-text.ts';
-import type { InputNode } from '../../input.ts';
-import { quote } from '../../problems.ts';
+import type { InputNode } from '../../text/input.ts';
+import { quote } from '../../text/problems.ts';
 import { Draft } from '../draft.ts';
 import { at, itemsOf, textAt, textsOf, type Plain } from '../node.ts';
 import { nothing, unless, type Hints, type Notes } from '../notes.ts';

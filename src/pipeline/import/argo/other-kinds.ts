@@ -1,5 +1,5 @@
 /** Templates that start no container: those that a command can stand for. */
-import type { InputNode } from '../../input.ts';
+import type { InputNode } from '../../text/input.ts';
 import { Draft } from '../draft.ts';
 import { at, entriesOf, itemsOf, taken, textAt } from '../node.ts';
 import type { Notes } from '../notes.ts';

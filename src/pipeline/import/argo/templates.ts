@@ -1,7 +1,7 @@
 /** Writes out templates: each use of one that executes something becomes a module. */
-import type { InputNode } from '../../input.ts';
+import type { InputNode } from '../../text/input.ts';
 import { PIPELINE_MODULES_MAX } from '../../limits.ts';
-import { quote } from '../../problems.ts';
+import { quote } from '../../text/problems.ts';
 import { SkeinError } from '../../../errors.ts';
 import { allOf } from '../all-of.ts';
 import { chargePipeline } from '../../work-limit.ts';

@@ -1,6 +1,6 @@
 /** `{{…}}` of Argo as expressions, or as what is known already. */
-import { hasExpression, parseTemplate } from '../../expression-syntax.ts';
-import { literal } from '../../renaming.ts';
+import { hasExpression, parseTemplate } from '../../expressions/syntax.ts';
+import { literal } from '../../expressions/renaming.ts';
 import { chargePipeline } from '../../work-limit.ts';
 import { STEPS_PER_CHARACTER } from '../limits.ts';
 import type { Plain } from '../node.ts';

@@ -1,5 +1,5 @@
 /** Where a template is used, and what is left of it for what comes behind. */
-import type { InputNode } from '../../input.ts';
+import type { InputNode } from '../../text/input.ts';
 import type { Plain } from '../node.ts';
 
 /** The modules that a task has become. */

@@ -1,5 +1,5 @@
 /** A step that names an action, and what reading it changes of its job. */
-import type { InputNode } from '../../input.ts';
+import type { InputNode } from '../../text/input.ts';
 import type { Plain } from '../node.ts';
 import type { Notes } from '../notes.ts';
 

@@ -1,5 +1,5 @@
 /** Steps that name an action: those that a pipeline has other words for. */
-import { quote } from '../../problems.ts';
+import { quote } from '../../text/problems.ts';
 import { at, taken, textAt, textOf } from '../node.ts';
 import { nothing, oneLine, unless, type Hints } from '../notes.ts';
 import { word } from '../shell-text.ts';

@@ -1,7 +1,7 @@
 /** Files that jobs upload and download: outputs and inputs of modules. */
-import { hasExpression, parseTemplate } from '../../expression-syntax.ts';
-import type { InputNode } from '../../input.ts';
-import { quote } from '../../problems.ts';
+import { hasExpression, parseTemplate } from '../../expressions/syntax.ts';
+import type { InputNode } from '../../text/input.ts';
+import { quote } from '../../text/problems.ts';
 import { at, taken, textAt, textOf } from '../node.ts';
 import { word } from '../shell-text.ts';
 import { comments, type ActionStep, type Artifact, type JobNeeds } from './action-step.ts';

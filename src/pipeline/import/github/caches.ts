@@ -1,8 +1,8 @@
 /** `actions/cache`, and what actions that install a program keep: the caches of a module. */
-import type { InputNode } from '../../input.ts';
-import { homeCache } from '../../home-caches.ts';
-import { quote } from '../../problems.ts';
-import { literal } from '../../renaming.ts';
+import type { InputNode } from '../../text/input.ts';
+import { homeCache } from '../../fields/home-caches.ts';
+import { quote } from '../../text/problems.ts';
+import { literal } from '../../expressions/renaming.ts';
 import { at, has, namedIn, textAt, textOf } from '../node.ts';
 import { comments, type ActionStep, type JobNeeds } from './action-step.ts';
 import { Unsayable } from './expressions.ts';

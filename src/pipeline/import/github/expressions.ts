@@ -8,10 +8,10 @@ import {
   parseExpression,
   parseTemplate,
   tokensOf,
-} from '../../expression-syntax.ts';
-import type { InputNode } from '../../input.ts';
-import { quote } from '../../problems.ts';
-import { asExpression, enclosed, renamed } from '../../renaming.ts';
+} from '../../expressions/syntax.ts';
+import type { InputNode } from '../../text/input.ts';
+import { quote } from '../../text/problems.ts';
+import { asExpression, enclosed, renamed } from '../../expressions/renaming.ts';
 import { textBelow } from '../node.ts';
 import type { Notes } from '../notes.ts';
 import { QuoteScan, withinDouble, word } from '../shell-text.ts';

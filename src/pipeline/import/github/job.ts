@@ -1,7 +1,7 @@
 /** One job as a module. */
-import { hasExpression, parseTemplate } from '../../expression-syntax.ts';
-import type { InputEntry, InputNode } from '../../input.ts';
-import { quote } from '../../problems.ts';
+import { hasExpression, parseTemplate } from '../../expressions/syntax.ts';
+import type { InputEntry, InputNode } from '../../text/input.ts';
+import { quote } from '../../text/problems.ts';
 import { Draft } from '../draft.ts';
 import { at, has, itemsOf, textAt, textOf, textsOf, type Plain } from '../node.ts';
 import { nothing, type Hints } from '../notes.ts';

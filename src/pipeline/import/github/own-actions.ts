@@ -1,7 +1,13 @@
 /** Actions of the repository itself: their steps take the place of the step that uses them. */
-import { ExpressionProblem, hasExpression, parseTemplate } from '../../expression-syntax.ts';
-import type { InputEntry, InputNode } from '../../input.ts';
-import { asExpression, literal, renamed, renamedTemplate, type Rename } from '../../renaming.ts';
+import { ExpressionProblem, hasExpression, parseTemplate } from '../../expressions/syntax.ts';
+import type { InputEntry, InputNode } from '../../text/input.ts';
+import {
+  asExpression,
+  literal,
+  renamed,
+  renamedTemplate,
+  type Rename,
+} from '../../expressions/renaming.ts';
 import { chargePipeline } from '../../work-limit.ts';
 import { allOf } from '../all-of.ts';
 import { STEPS_PER_CHARACTER, STEPS_PER_EXPANSION } from '../limits.ts';

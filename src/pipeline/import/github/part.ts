@@ -1,7 +1,7 @@
 /** A job that uses another workflow. */
-import { hasExpression } from '../../expression-syntax.ts';
-import type { InputNode } from '../../input.ts';
-import { quote } from '../../problems.ts';
+import { hasExpression } from '../../expressions/syntax.ts';
+import type { InputNode } from '../../text/input.ts';
+import { quote } from '../../text/problems.ts';
 import type { Draft } from '../draft.ts';
 import { at, namedIn, plainOf, taken, textAt, textOf, type Plain } from '../node.ts';
 import type { Notes } from '../notes.ts';

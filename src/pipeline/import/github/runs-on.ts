@@ -1,7 +1,7 @@
 /** `runs-on`: what a machine must have. */
-import { hasExpression } from '../../expression-syntax.ts';
+import { hasExpression } from '../../expressions/syntax.ts';
 import { at, itemsOf, textOf, textsOf, type Plain } from '../node.ts';
-import type { InputNode } from '../../input.ts';
+import type { InputNode } from '../../text/input.ts';
 import type { Notes } from '../notes.ts';
 
 export interface RunsOn {

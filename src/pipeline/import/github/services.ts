@@ -1,5 +1,5 @@
 /** `services` of a job: containers, which a module starts beside its command. */
-import type { InputNode } from '../../input.ts';
+import type { InputNode } from '../../text/input.ts';
 import { serviceName, serviceOf } from '../containers.ts';
 import { at, namedIn, textAt, textOf, textsOf } from '../node.ts';
 import type { Notes } from '../notes.ts';

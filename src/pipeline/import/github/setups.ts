@@ -1,7 +1,7 @@
 /** Actions that install a program: a machine must have it. */
 import { isVersionRange } from '../../../core/lib/version-range.ts';
-import type { InputNode } from '../../input.ts';
-import { quote } from '../../problems.ts';
+import type { InputNode } from '../../text/input.ts';
+import { quote } from '../../text/problems.ts';
 import { at, itemsOf, taken, textOf } from '../node.ts';
 import { nothing, type Hints } from '../notes.ts';
 import { readSetupCache } from './caches.ts';

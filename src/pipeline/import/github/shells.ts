@@ -1,5 +1,5 @@
 /** Names of shells, which may be variables that always hold the same. */
-import type { InputNode } from '../../input.ts';
+import type { InputNode } from '../../text/input.ts';
 import { textAt } from '../node.ts';
 
 /** What a variable of job or workflow holds, inner first, where the whole text is one. */

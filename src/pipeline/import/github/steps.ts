@@ -1,7 +1,7 @@
 /** The steps of a job as one command. */
-import type { InputNode } from '../../input.ts';
-import { hasExpression } from '../../expression-syntax.ts';
-import { quote } from '../../problems.ts';
+import type { InputNode } from '../../text/input.ts';
+import { hasExpression } from '../../expressions/syntax.ts';
+import { quote } from '../../text/problems.ts';
 import { at, has, itemsOf, namedIn, taken, textAt, textOf } from '../node.ts';
 import { oneLine, type Notes } from '../notes.ts';
 import { group, hereScript, indented, leavesTraces } from '../shell-text.ts';

@@ -1,8 +1,8 @@
 /** `strategy` of a job, in the same words. */
-import { hasExpression, onlyExpression } from '../../expression-syntax.ts';
-import type { InputNode } from '../../input.ts';
-import { quote } from '../../problems.ts';
-import { namesIn } from '../../renaming.ts';
+import { hasExpression, onlyExpression } from '../../expressions/syntax.ts';
+import type { InputNode } from '../../text/input.ts';
+import { quote } from '../../text/problems.ts';
+import { namesIn } from '../../expressions/renaming.ts';
 import type { Draft } from '../draft.ts';
 import { at, namedIn, plainOf, textAt, textOf, type Plain } from '../node.ts';
 import type { Notes } from '../notes.ts';

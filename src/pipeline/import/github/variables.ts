@@ -1,6 +1,6 @@
 /** `env` of workflow and job: variables of a pipeline, or lines of the command for what only the shell can say. */
-import type { InputNode } from '../../input.ts';
-import { quote } from '../../problems.ts';
+import type { InputNode } from '../../text/input.ts';
+import { quote } from '../../text/problems.ts';
 import { namedIn, textOf } from '../node.ts';
 import type { Notes } from '../notes.ts';
 import { Expressions, Unsayable, type ImportedParams, type JobScope } from './expressions.ts';

@@ -1,6 +1,6 @@
 /** GitHub Actions: each job becomes a module, its steps one command. */
-import { hasExpression } from '../../expression-syntax.ts';
-import type { InputNode } from '../../input.ts';
+import { hasExpression } from '../../expressions/syntax.ts';
+import type { InputNode } from '../../text/input.ts';
 import { Draft } from '../draft.ts';
 import {
   at,

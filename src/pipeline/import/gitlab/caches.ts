@@ -1,6 +1,6 @@
 /** `cache` of a job. GitLab keeps one anew after each job, where a cache here is never changed: so each run has a key of its own. */
-import type { InputNode } from '../../input.ts';
-import { quote } from '../../problems.ts';
+import type { InputNode } from '../../text/input.ts';
+import { quote } from '../../text/problems.ts';
 import { at, itemsOf, textAt, textOf, textsOf, type Plain } from '../node.ts';
 import type { GitlabFile } from './file.ts';
 

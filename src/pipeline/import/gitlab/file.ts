@@ -1,7 +1,7 @@
 /** A file of GitLab CI as its jobs see it: with what it includes, what they extend, and the variables of all. */
-import type { InputEntry, InputMap, InputNode } from '../../input.ts';
-import { quote } from '../../problems.ts';
-import { asTemplate, literal } from '../../renaming.ts';
+import type { InputEntry, InputMap, InputNode } from '../../text/input.ts';
+import { quote } from '../../text/problems.ts';
+import { asTemplate, literal } from '../../expressions/renaming.ts';
 import { chargePipeline } from '../../work-limit.ts';
 import { STEPS_PER_CHARACTER, STEPS_PER_EXPANSION } from '../limits.ts';
 import {

@@ -1,6 +1,6 @@
 /** `artifacts`: files that jobs leave, and how those behind them take them. */
-import type { InputMap } from '../../input.ts';
-import { quote } from '../../problems.ts';
+import type { InputMap } from '../../text/input.ts';
+import { quote } from '../../text/problems.ts';
 import { at, has, namedIn, textAt, textsOf, type Plain } from '../node.ts';
 import type { Notes } from '../notes.ts';
 import { word } from '../shell-text.ts';

@@ -1,7 +1,7 @@
 /** GitLab CI: each job becomes a module, stages become needs. */
-import type { InputEntry, InputMap, InputNode } from '../../input.ts';
+import type { InputEntry, InputMap, InputNode } from '../../text/input.ts';
 import { NAME_LENGTH_MAX } from '../../limits.ts';
-import { quote } from '../../problems.ts';
+import { quote } from '../../text/problems.ts';
 import { Draft } from '../draft.ts';
 import { at, entriesOf, has, textAt, textsOf } from '../node.ts';
 import type { Hints } from '../notes.ts';

@@ -1,8 +1,8 @@
 /** One job of GitLab CI as a module. */
 import { chargeMatrix } from '../../work-limit.ts';
-import type { InputMap } from '../../input.ts';
-import { quote } from '../../problems.ts';
-import { asExpression } from '../../renaming.ts';
+import type { InputMap } from '../../text/input.ts';
+import { quote } from '../../text/problems.ts';
+import { asExpression } from '../../expressions/renaming.ts';
 import { serviceName, serviceOf } from '../containers.ts';
 import { Draft } from '../draft.ts';
 import {

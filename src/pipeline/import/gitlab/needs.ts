@@ -1,5 +1,5 @@
 /** What a job waits for, and when it is executed after that. */
-import type { InputMap, InputNode } from '../../input.ts';
+import type { InputMap, InputNode } from '../../text/input.ts';
 import { at, has, itemsOf, textAt, textOf, textsOf, type Plain } from '../node.ts';
 import type { Notes } from '../notes.ts';
 import { both, type Condition } from './rules.ts';

@@ -1,7 +1,7 @@
 /** Conditions of GitLab CI (`rules`, `only`, `except`) in the words of a pipeline. */
-import type { InputNode } from '../../input.ts';
-import { quote } from '../../problems.ts';
-import { literal } from '../../renaming.ts';
+import type { InputNode } from '../../text/input.ts';
+import { quote } from '../../text/problems.ts';
+import { literal } from '../../expressions/renaming.ts';
 import { allOf } from '../all-of.ts';
 import { at, itemsOf, textAt, textOf, textsOf } from '../node.ts';
 import type { Notes } from '../notes.ts';

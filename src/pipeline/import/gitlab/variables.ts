@@ -1,5 +1,5 @@
 /** `variables` of a job or a rule: text, or a map with a `value`. */
-import type { InputNode } from '../../input.ts';
+import type { InputNode } from '../../text/input.ts';
 import { namedIn, textAt, textOf } from '../node.ts';
 
 export function variablesOf(node: InputNode | undefined): Map<string, string> {

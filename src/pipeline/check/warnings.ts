@@ -1,0 +1,51 @@
+/** What is valid and hardly meant. It is told and not refused, since files that have it have run before. */
+import { conditionText } from '../../core/cell/state/conditions.ts';
+import { fieldsOfItems } from '../../core/cell/spec/foreach-spec.ts';
+import { results } from '../../core/cell/state/dependency-results.ts';
+import type { ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
+import { didYouMean, quote } from '../text/problems.ts';
+import { suggest } from '../text/suggest.ts';
+
+const DOUBTS_MAX = 10;
+const comparedEnd =
+  /\bneeds(?:\.[\w*-]+|\[[^\]]*\])\.(?:result|outcome)\s*(?:[=!]=|,)\s*'([^']*)'/g;
+
+/** The first ones, each a line. @param told by `compileRun`, of what the run does not show any more. */
+export function doubtsOf(
+  { modules }: Pick<RunSpec, 'modules'>,
+  told: readonly string[] = [],
+): string[] {
+  const doubts = [...new Set(told)];
+  for (const module of modules) {
+    if (doubts.length >= DOUBTS_MAX) break;
+    for (const doubt of doubtsOfModule(module))
+      doubts.push(`module ${quote(module.name)}: ${doubt}`);
+  }
+  return doubts.slice(0, DOUBTS_MAX);
+}
+
+/** Of a key under `exclude` that no combination has. @param names of the lists of the matrix. */
+export function strayExclude(key: string, names: readonly string[]): string {
+  const allowed =
+    names.length === 0
+      ? 'it has no lists, and what `include` adds is never excluded'
+      : `allowed: ${names.join(', ')}`;
+  const near = didYouMean(suggest(key, names));
+  return `\`exclude\` names ${quote(key)}, which is no list of the matrix, so this entry excludes nothing; ${allowed}${near === undefined ? '' : `; ${near}`}`;
+}
+
+function* doubtsOfModule(module: ModuleSpec): Generator<string> {
+  const text = conditionText(module);
+  for (const { 0: found, 1: word = '', index } of text.matchAll(comparedEnd)) {
+    // Behind a comma it is a value to look for only in `contains`.
+    const isCompared = !/,\s*'[^']*'$/.test(found) || /contains\(\s*$/i.test(text.slice(0, index));
+    if (isCompared && !results.some((result) => result.includes(word.toLowerCase())))
+      yield `\`if\`: no module ends as ${quote(word)}; a result is one of ${results.join(', ')}`;
+  }
+  const { attempts, only, never } = module.retry;
+  if (attempts === 1 && (only ?? never) !== undefined)
+    yield '`retry` says after what to try again, and has one attempt; add `attempts: 3`';
+  for (const field of fieldsOfItems(module.foreach))
+    if (field === 'includes' || field === 'excludes')
+      yield `${quote(field)} is taken for a list of the matrix; did you mean ${quote(field.slice(0, -1))}?`;
+}

@@ -1,0 +1,27 @@
+/** What a module requires of Skein itself. */
+import { requiresOfItems } from '../../core/cell/spec/foreach-spec.ts';
+import { needsLevel3 } from '../../core/cell/spec/versioned-fields.ts';
+import { LEVEL_3_TOOL, SOURCE_TOOL } from '../../core/cell/spec/builtin-tools.ts';
+import { SOURCE_VARIABLE } from '../../core/cell/spec/source.ts';
+import type { ModuleSpec, Requires } from '../../core/cell/spec/types.ts';
+
+/** Older nodes, which would execute it in another way, are not given it. */
+export function requiringOwnTools(module: ModuleSpec): ModuleSpec {
+  const { requires, foreach, files } = module;
+  const own = {
+    ...(files?.inputs.some(({ variable }) => variable === SOURCE_VARIABLE) === true
+      ? { [SOURCE_TOOL]: '*' }
+      : {}),
+    ...(needsLevel3(module) ? { [LEVEL_3_TOOL]: '*' } : {}),
+  };
+  if (Object.keys(own).length === 0) return module;
+  const withOwn = (all: Requires): Requires => ({ ...all, tools: { ...own, ...all.tools } });
+  const ofItems = requiresOfItems(foreach)?.map(withOwn);
+  return {
+    ...module,
+    requires: withOwn(requires),
+    ...(foreach?.source.type !== 'list' || ofItems === undefined
+      ? {}
+      : { foreach: { ...foreach, source: { ...foreach.source, requires: ofItems } } }),
+  };
+}

@@ -1,0 +1,79 @@
+/** `if` of a module: which of it is settled when the run is submitted, and what is evaluated when the needs have ended. */
+import { type Expr } from '@actions/expressions';
+import { CANCELLED, FAILURE, SKIPPED, SUCCESS } from '../../core/cell/state/conditions.ts';
+import { UNDER_ALL } from '../../core/cell/spec/limits.ts';
+import type { Condition, Json } from '../../core/cell/spec/types.ts';
+import type { EvaluateCondition } from '../../ports/conditions.ts';
+import {
+  functionsOf,
+  parseCondition,
+  referencesOf,
+  standingFunctions,
+} from '../expressions/syntax.ts';
+import {
+  ConditionEvaluation,
+  parsingSteps,
+  type ExpressionContext,
+} from '../expressions/expressions.ts';
+import { CONDITION_STEPS_MAX } from '../limits.ts';
+
+/** The cost of preparing one item for its evaluation. */
+const STEPS_PER_ITEM = 20;
+
+/** `success()` is meant where none of the four functions is used. */
+function standingsOf(expression: Expr): readonly number[] {
+  return functionsOf(expression).some((name) => standingFunctions.includes(name))
+    ? [SUCCESS, FAILURE, SKIPPED, CANCELLED]
+    : [SUCCESS];
+}
+
+/** @param params undefined: nothing is known of them. @throws Error when it cannot be evaluated. */
+export function compileCondition(
+  text: string,
+  params: Readonly<Record<string, Json>> | undefined,
+): Condition {
+  const expression = parseCondition(text);
+  const standings = standingsOf(expression);
+  const open = referencesOf(expression, text).some(
+    ({ context }) => params === undefined || context !== 'params',
+  );
+  const under = open
+    ? sum(standings)
+    : new ConditionEvaluation(expression, { params: params ?? {} }).under(standings);
+  return { text, under, open };
+}
+
+export const evaluateCondition: EvaluateCondition = function* (text, context, items, slice) {
+  if (slice.spent(parsingSteps(text))) yield undefined;
+  const expression = parseCondition(text);
+  const standings = standingsOf(expression);
+  const evaluation = new ConditionEvaluation(expression, context);
+  const under = (item?: ExpressionContext['item']): number => {
+    const before = evaluation.steps;
+    try {
+      return evaluation.under(standings, item);
+    } finally {
+      // An evaluation that fails has used its share of the turn, too.
+      slice.spent(evaluation.steps - before + STEPS_PER_ITEM);
+    }
+  };
+  if (!referencesOf(expression, text).some(({ context: name }) => name === 'item'))
+    return { under: under(), items: new Uint8Array(0) };
+  const list = items();
+  slice.spent(list.length);
+  const ofItems = new Uint8Array(list.length);
+  for (const [index, item] of list.entries()) {
+    if (slice.over) yield undefined;
+    ofItems[index] = under(item.type === 'value' ? { ...item, index } : undefined);
+    if (evaluation.steps > CONDITION_STEPS_MAX)
+      throw new Error(
+        `evaluating it for ${list.length} items exceeds the limit of ${CONDITION_STEPS_MAX.toLocaleString('en')} steps; filter the list in a command instead`,
+      );
+  }
+  // Where the list is empty, or none, that is for the module to say.
+  return { under: list.length === 0 ? UNDER_ALL : sum([...ofItems]), items: ofItems };
+};
+
+function sum(bits: readonly number[]): number {
+  return bits.reduce((together, bit) => together | bit, 0);
+}

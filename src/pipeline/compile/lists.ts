@@ -1,0 +1,150 @@
+/** Lists that are made of the parameters when a run is submitted: of a `foreach`, or the combinations of a matrix. */
+import type { ForeachSource } from '../../core/cell/spec/foreach-spec.ts';
+import { FOREACH_ITEMS_MAX } from '../../core/cell/spec/limits.ts';
+import type { Json } from '../../core/cell/spec/types.ts';
+import { notedList, type Noted } from '../../core/lib/written.ts';
+import { SkeinError } from '../../errors.ts';
+import { ENTRIES_PER_RECORD_MAX, NAME_LENGTH_MAX } from '../../records/limits.ts';
+import { fileParam } from '../fields/foreach.ts';
+import { strayExclude } from '../check/warnings.ts';
+import { evaluateOverParams } from '../expressions/expressions.ts';
+import {
+  combinationsOf,
+  combinationsOfValue,
+  MatrixProblem,
+  type Matrix,
+} from '../../core/lib/matrix.ts';
+import type { Params, Pipeline, PipelineForeach } from '../model/model.ts';
+import { isFileType } from '../files/param-files.ts';
+import { quote } from '../text/problems.ts';
+import { readsAny } from './placeholders.ts';
+import { chargeMatrix } from '../work-limit.ts';
+
+export interface GivenParams {
+  readonly params: Params;
+  /** Of these nobody gave any value: others stand for them. */
+  readonly standIns: Params;
+  /** Hears of what they make that is valid and hardly meant. */
+  readonly onDoubt?: ((doubt: string) => void) | undefined;
+}
+
+/** @param matrix or the expression that gives all of it. @throws SkeinError PARAM_INVALID */
+export function combinations(
+  module: string,
+  matrix: Matrix | string,
+  { params, standIns, onDoubt }: GivenParams,
+): ReturnType<typeof notedList> {
+  if (readsStandIns(matrix, standIns)) return { values: [{}] };
+  try {
+    const evaluate = (text: string): Noted => evaluateOverParams(text, params);
+    const parsed = (text: string): Noted => {
+      const given = evaluate(text);
+      return typeof given.value === 'string' ? evaluate(`fromJSON(${text})`) : given;
+    };
+    const made =
+      typeof matrix === 'string'
+        ? combinationsOfValue(parsed(matrix), FOREACH_ITEMS_MAX, chargeMatrix)
+        : combinationsOf(matrix, evaluate, FOREACH_ITEMS_MAX, chargeMatrix);
+    for (const doubt of strayExcludes(matrix, parsed))
+      onDoubt?.(`module ${quote(module)}: the matrix that the parameters make: ${doubt}`);
+    return notedList(made);
+  } catch (error) {
+    throw new SkeinError(
+      'PARAM_INVALID',
+      `module ${quote(module)}: the matrix ${error instanceof MatrixProblem ? '' : 'cannot be made: '}${(error as Error).message}`,
+      {},
+      { cause: error },
+    );
+  }
+}
+
+/** The list is made of a parameter that nobody gave, so that one item stands for all. */
+export function isStoodFor({ source }: PipelineForeach, standIns: Params): boolean {
+  if (source.type === 'matrix') return readsStandIns(source.matrix, standIns);
+  return source.type === 'expression' && readsAny(source.text, standIns);
+}
+
+function readsStandIns(matrix: Matrix | string, standIns: Params): boolean {
+  const texts =
+    typeof matrix === 'string'
+      ? [matrix]
+      : [...matrix.dimensions.map(([, list]) => list), matrix.include, matrix.exclude];
+  return texts.some((text) => typeof text === 'string' && readsAny(text, standIns));
+}
+
+/** Of a matrix whose combinations could be made. An `exclude` that stands in the file was looked at there. */
+function strayExcludes(matrix: Matrix | string, parsed: (text: string) => Noted): string[] {
+  const told = (names: readonly string[], exclude: Json = []): string[] =>
+    [...new Set((exclude as readonly object[]).flatMap((entry) => Object.keys(entry)))]
+      .filter((key) => !names.includes(key))
+      .map((key) => strayExclude(key, names));
+  if (typeof matrix === 'string') {
+    const whole = parsed(matrix).value as Readonly<Record<string, Json>>;
+    const { include: _include, exclude, ...lists } = whole;
+    return told(Object.keys(lists), exclude);
+  }
+  const names = matrix.dimensions.map(([name]) => name);
+  return typeof matrix.exclude === 'string' ? told(names, parsed(matrix.exclude).value) : [];
+}
+
+/** A list of maps says in which order their fields were written, so that `test (linux, 22)` does not become `test (22, linux)`. */
+export function withFields(source: ForeachSource): ForeachSource {
+  if (source.type !== 'list') return source;
+  const maps = source.values.filter(
+    (value) => typeof value === 'object' && value !== null && !Array.isArray(value),
+  );
+  const fields = [...new Set(maps.flatMap((map) => Object.keys(map!)))];
+  const areNames = fields.every(
+    (field) => field !== '' && field.length <= NAME_LENGTH_MAX && field.isWellFormed(),
+  );
+  return fields.length > 1 && fields.length <= ENTRIES_PER_RECORD_MAX && areNames
+    ? { ...source, fields }
+    : source;
+}
+
+/** Files that were not given are a list without items. @throws SkeinError PARAM_INVALID */
+export function sourceOfParams(
+  module: string,
+  text: string,
+  specs: Pipeline['params'],
+  { params, standIns }: GivenParams,
+): ForeachSource {
+  const param = fileParam(text);
+  if (param === undefined || !isFileType(specs[param]!.type))
+    return {
+      type: 'list',
+      // Of a list that is not given, one item stands for all.
+      ...(readsAny(text, standIns) ? { values: [null] } : listOfParams(module, text, params)),
+    };
+  return params[param] === null ? { type: 'list', values: [] } : { type: 'param', param };
+}
+
+function listOfParams(
+  module: string,
+  text: string,
+  params: Params,
+): Pick<Extract<ForeachSource, { type: 'list' }>, 'values' | 'written'> {
+  const what = `module ${quote(module)}: \`foreach\`: ${quote(`\${{ ${text} }}`)}`;
+  let list: Noted;
+  try {
+    list = evaluateOverParams(text, params);
+  } catch (error) {
+    throw new SkeinError(
+      'PARAM_INVALID',
+      `${what}: ${error instanceof Error ? error.message : String(error)}`,
+      {},
+      { cause: error },
+    );
+  }
+  const { value, written } = list;
+  // Text is read as JSON, as that of an output is.
+  if (typeof value === 'string') return listOfParams(module, `fromJSON(${text})`, params);
+  if (!Array.isArray(value)) throw new SkeinError('PARAM_INVALID', `${what} is not a list`);
+  if (value.length > FOREACH_ITEMS_MAX)
+    throw new SkeinError(
+      'PARAM_INVALID',
+      `${what} has ${value.length} items, at most ${FOREACH_ITEMS_MAX} are allowed`,
+    );
+  const values = value as readonly Json[];
+  return written === undefined ? { values } : { values, written: written as readonly Json[] };
+}

@@ -1,0 +1,147 @@
+/** Some items of a list, or combinations of a matrix: `skein run FILE --only 'test (linux, 22)'`. */
+import { seesItsPlace } from '../../core/cell/rules/cache.ts';
+import type { ForeachSource } from '../../core/cell/spec/foreach-spec.ts';
+import { distinct, valueName } from '../../core/cell/spec/item-names.ts';
+import { ITEM_NAME_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
+import type { Json, ModuleSpec } from '../../core/cell/spec/types.ts';
+import { SkeinError } from '../../errors.ts';
+import { isStoodFor } from './lists.ts';
+import type { Params, PipelineModule } from '../model/model.ts';
+import { thereAre, type WantedItems } from './only.ts';
+import { quote } from '../text/problems.ts';
+import { renamed, renamedTemplate, type Rename } from '../expressions/renaming.ts';
+
+type List = Extract<ForeachSource, { type: 'list' }>;
+
+/**
+ * The module with a list of only these items.
+ * @param wanted undefined: none of its items is named.
+ * @throws SkeinError OPTION_INVALID
+ */
+export function withOnlyItems(
+  module: ModuleSpec,
+  written: PipelineModule,
+  wanted: WantedItems | undefined,
+  standIns: Params,
+): ModuleSpec {
+  const { foreach, excusedItems, ...rest } = module;
+  if (wanted === undefined || foreach === undefined || isStoodFor(written.foreach!, standIns))
+    return module;
+  const { source } = foreach;
+  if (source.type !== 'list') throw notKnown(module.name, wanted.names[0]!, source);
+  // Also where all are executed: a slip in a name is told.
+  const places = placesOf(module.name, source, wanted.names);
+  if (wanted.isWhole) return module;
+  const chosen = <T>(all: readonly T[]): T[] => places.map((place) => all[place]!);
+  const list: List = {
+    ...source,
+    values: chosen(source.values),
+    ...(source.written === undefined ? {} : { written: chosen(source.written) }),
+    ...(source.requires === undefined ? {} : { requires: chosen(source.requires) }),
+  };
+  const excused = places.flatMap((place, at) =>
+    excusedItems?.includes(place) === true ? [at] : [],
+  );
+  return {
+    ...withIndexes(rest, places, list.values),
+    requires: list.requires?.[0] ?? module.requires,
+    foreach: { ...foreach, source: list },
+    ...(excused.length === places.length
+      ? { continueOnError: true }
+      : excused.length === 0
+        ? {}
+        : { excusedItems: excused }),
+  };
+}
+
+/** In the order of the list, each once. */
+function placesOf(module: string, list: List, names: readonly string[]): number[] {
+  const titles = titlesOf(module, list);
+  const places = names.map((name) => {
+    const number = /^\[(\d+)\]$/.exec(name.slice(module.length))?.[1];
+    const place = number === undefined ? titles.indexOf(name) : Number(number);
+    if (titles[place] !== undefined) return place;
+    throw new SkeinError('OPTION_INVALID', `--only: ${quote(module)} has no item ${quote(name)}`, {
+      hint: titles.length === 0 ? 'its list is empty' : thereAre(titles),
+    });
+  });
+  return [...new Set(places)].sort((a, b) => a - b);
+}
+
+/** As a run of all items calls them. */
+function titlesOf(module: string, { values, written = values, fields }: List): string[] {
+  const names = written.map((value) => valueName(value, ITEM_NAME_LENGTH_MAX, fields));
+  return distinct(names).map((name, at) =>
+    name === '' ? `${module}[${at}]` : `${module} (${name})`,
+  );
+}
+
+/** Nodes count the items that they get, but who picks a shard by its index means the place in the whole list. */
+function withIndexes(
+  module: ModuleSpec,
+  places: readonly number[],
+  values: readonly Json[],
+): ModuleSpec {
+  if (places.every((place, at) => place === at)) return module;
+  const { action, env, caches, condition } = module;
+  // A field of the item itself comes before its index.
+  const own = values.filter((value) => Object.hasOwn(Object(value) as object, 'index')).length;
+  const text = `fromJSON('[${places.join(',')}]')[item.index]`;
+  const rename: Rename = (context, [field]) => {
+    if (context !== 'item' || field?.toLowerCase() !== 'index' || own === values.length)
+      return undefined;
+    if (own > 0) throw twoMeanings(module.name);
+    return { text, parts: 1 };
+  };
+  // Its results are found by its command, which then has to stay as it is.
+  const isPlaceless = module.cache === true && !seesItsPlace(module);
+  const inText = (template: string): string => renamedTemplate(template, rename);
+  const variable = `set -- ${places.join(' ')}; shift "$SKEIN_ITEM_INDEX"; SKEIN_ITEM_INDEX=$1; set --; `;
+  return {
+    ...module,
+    action:
+      action.type === 'run' && !isPlaceless
+        ? { ...action, command: variable + action.command }
+        : action,
+    env: Object.fromEntries(Object.entries(env).map(([name, value]) => [name, inText(value)])),
+    ...(caches === undefined
+      ? {}
+      : {
+          caches: caches.map((cache) => ({
+            ...cache,
+            key: inText(cache.key),
+            restoreKeys: cache.restoreKeys.map(inText),
+          })),
+        }),
+    ...(condition === undefined
+      ? {}
+      : {
+          condition: {
+            written: condition.text,
+            ...condition,
+            text: renamed(condition.text, rename),
+          },
+        }),
+  };
+}
+
+function twoMeanings(module: string): SkeinError {
+  return new SkeinError(
+    'OPTION_INVALID',
+    `--only: ${quote(module)} reads \`item.index\`, and only some of these items have a field of that name`,
+    { hint: 'execute those with the field and those without it in two runs' },
+  );
+}
+
+function notKnown(module: string, name: string, source: ForeachSource): SkeinError {
+  const isParam = source.type === 'param';
+  return new SkeinError(
+    'OPTION_INVALID',
+    `--only: ${quote(name)} is an item of ${isParam ? 'the files of a parameter' : 'a list that a module leaves, which is not known yet'}`,
+    {
+      hint: isParam
+        ? `give only that file: \`--only ${module} -p ${source.param}=FILE\``
+        : `\`--only ${module}\` executes all items; one of a run that has ended: \`skein runs rerun RUN --module ITEM\``,
+    },
+  );
+}

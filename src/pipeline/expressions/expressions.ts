@@ -1,0 +1,326 @@
+/**
+ * Evaluates `${{ … }}` in the variables of a module, when it is executed. Pure: no clock, no IO, no process.
+ * What an expression gives becomes the value of a variable and is never read again as an expression or as shell code.
+ */
+import { data, Evaluator, type Expr } from '@actions/expressions';
+import { Binary } from '@actions/expressions/ast';
+import { FilteredArray } from '@actions/expressions/filtered_array';
+import { truthy } from '@actions/expressions/result';
+import type { Json } from '../../core/cell/spec/types.ts';
+import type { Noted } from '../../core/lib/written.ts';
+import { SkeinError } from '../../errors.ts';
+import { CANCELLED, FAILURE, SUCCESS } from '../../core/cell/state/conditions.ts';
+import { meteredFunctions, type Functions } from './functions.ts';
+import { CHARACTERS_PER_STEP, Meter } from './meter.ts';
+import {
+  HASH_FILES,
+  hasExpression,
+  parseCacheKey,
+  parseExpression,
+  parseTemplate,
+  WHOLE_ITEM,
+} from './syntax.ts';
+import {
+  chargeCaseFolding,
+  dataOf,
+  LazyMap,
+  lengthOf,
+  notedOf,
+  textOf,
+  type Value,
+} from './values.ts';
+
+/** The cost of one operator, name or call, without its data. */
+const STEPS_PER_NODE = 4;
+/** `hashFiles` matches its patterns against every source file. The steps allow some 300 calls for one module. */
+const STEPS_PER_HASH = 10_000;
+/** Mostly the same few templates are evaluated again and again. */
+const PARSED_MAX = 512;
+
+export interface ExpressionContext {
+  readonly params: Readonly<Record<string, Json>>;
+  /** By module name: its outputs, and how it has ended. */
+  readonly needs: Readonly<
+    Record<string, { readonly outputs: Readonly<Record<string, Json>>; readonly result?: string }>
+  >;
+  /** Read by `env.X` when `env` itself has no X. */
+  readonly env?: Readonly<Record<string, string>>;
+  readonly run?: { readonly id: string; readonly name: string };
+  /** Of an item of a `foreach`: a value, or a file by its path. */
+  readonly item?: { readonly index: number; readonly path?: string } & Noted;
+  /** In the keys of caches: a digest of the files that fit these patterns, '' for none. */
+  readonly hashFiles?: (patterns: readonly string[]) => string;
+}
+
+/**
+ * Replaces every `${{ … }}` in the values of `env`. Give it the pipeline's and the module's variables as one record, the
+ * module's last. `env.X` reads another variable of the same record, evaluated.
+ *
+ * null becomes '', lists and objects become JSON, everything else its usual text.
+ *
+ * @throws SkeinError MODULE_SPAWN when an expression cannot be evaluated (`fromJSON` of text that is no JSON, a
+ * variable that needs itself, a value or an evaluation over its limit).
+ */
+export function evaluateEnv(
+  env: Readonly<Record<string, string>>,
+  context: ExpressionContext,
+): Record<string, string> {
+  const result: Record<string, string> = {};
+  let evaluation: EnvEvaluation | undefined;
+  for (const [name, template] of Object.entries(env)) {
+    result[name] = hasExpression(template)
+      ? (evaluation ??= new EnvEvaluation(env, context)).variable(name, template)
+      : template;
+  }
+  return result;
+}
+
+/** Charges every intermediate value by its size, which pays for whichever operator or function reads it next. */
+class MeteredEvaluator extends Evaluator {
+  readonly #meter: Meter;
+  #parent: Expr | undefined;
+
+  constructor(meter: Meter, ...rest: ConstructorParameters<typeof Evaluator>) {
+    super(...rest);
+    this.#meter = meter;
+  }
+
+  protected override eval(expression: Expr): Value {
+    const parent = this.#parent;
+    this.#parent = expression;
+    const value = super.eval(expression);
+    this.#parent = parent;
+    if (parent instanceof Binary) chargeCaseFolding(this.#meter, value);
+    const size =
+      value instanceof FilteredArray
+        ? value.values().length
+        : lengthOf(value) / CHARACTERS_PER_STEP;
+    this.#meter.charge(STEPS_PER_NODE + size);
+    return value;
+  }
+}
+
+/** The names and functions that expressions can use, and the meter that they are charged to. */
+class Scope {
+  readonly #meter: Meter;
+  readonly #names = new NameTable();
+  readonly #functions: ReturnType<typeof meteredFunctions>;
+
+  constructor(meter: Meter, context: Partial<ExpressionContext>, functions: Functions = {}) {
+    const { params, needs = {}, run = { id: '', name: '' }, item } = context;
+    this.#meter = meter;
+    this.#functions = meteredFunctions(meter, functions);
+    this.set('params', dataOf(meter, params));
+    this.set('needs', needsData(meter, needs));
+    this.set('run', dataOf(meter, run));
+    this.set('item', itemData(meter, item));
+  }
+
+  set(name: string, value: Value): void {
+    this.#names.byName.set(name, value);
+  }
+
+  evaluate(expression: Expr): Value {
+    return new MeteredEvaluator(this.#meter, expression, this.#names, this.#functions).evaluate();
+  }
+}
+
+class NameTable extends data.Dictionary {
+  readonly byName = new Map<string, Value>();
+
+  override get(name: string): Value | undefined {
+    return this.byName.get(name);
+  }
+}
+
+class EnvEvaluation {
+  readonly #env: Readonly<Record<string, string>>;
+  readonly #outer: Readonly<Record<string, string>>;
+  readonly #meter: Meter;
+  readonly #scope: Scope;
+  readonly #done = new Map<string, string>();
+  readonly #open = new Set<string>();
+
+  constructor(env: Readonly<Record<string, string>>, context: ExpressionContext) {
+    this.#env = env;
+    this.#outer = context.env ?? {};
+    // A module must be able to pass on all of its input, which can be larger than the fixed limits.
+    const meter = new Meter(() => JSON.stringify([context.params, context.needs], null, 2).length);
+    this.#meter = meter;
+    this.#scope = new Scope(meter, context, hashFilesFunction(meter, context));
+    // Variables can only be read by name: `env` as a whole would include the variable that reads it.
+    this.#scope.set(
+      'env',
+      new LazyMap(
+        meter,
+        () => [],
+        (name) => {
+          const value = this.#read(name);
+          return value === undefined ? undefined : new data.StringData(value);
+        },
+      ),
+    );
+  }
+
+  variable(name: string, template: string): string {
+    const known = this.#done.get(name);
+    if (known !== undefined) return known;
+    if (this.#open.has(name))
+      throw new SkeinError(
+        'MODULE_SPAWN',
+        `env ${name} needs itself: ${[...this.#open, name].join(' → ')}`,
+      );
+    this.#open.add(name);
+    const value = this.#template(name, template);
+    this.#open.delete(name);
+    this.#done.set(name, value);
+    return value;
+  }
+
+  #read(name: string): string | undefined {
+    if (Object.hasOwn(this.#env, name)) return this.variable(name, this.#env[name] ?? '');
+    return Object.hasOwn(this.#outer, name) ? this.#outer[name] : undefined;
+  }
+
+  #template(name: string, template: string): string {
+    try {
+      return this.#meter.join(
+        parsedTemplate(template).map((part) =>
+          typeof part === 'string' ? part : textOf(this.#meter, this.#scope.evaluate(part)),
+        ),
+      );
+    } catch (error) {
+      if (error instanceof SkeinError) throw error;
+      // The evaluator wraps what goes wrong inside an index.
+      if (error instanceof Error && error.cause instanceof SkeinError) throw error.cause;
+      throw new SkeinError(
+        'MODULE_SPAWN',
+        `env ${name}: ${error instanceof Error ? error.message : String(error)}`,
+        {},
+        { cause: error },
+      );
+    }
+  }
+}
+
+const parsed = new Map<string, readonly (string | Expr)[]>();
+
+function parsedTemplate(template: string): readonly (string | Expr)[] {
+  const known = parsed.get(template);
+  if (known !== undefined) return known;
+  const parts = parseTemplate(template).map((part) =>
+    part.kind === 'literal' ? part.text : parseCacheKey(part.text),
+  );
+  if (parsed.size >= PARSED_MAX) parsed.clear();
+  parsed.set(template, parts);
+  return parts;
+}
+
+/** Needed modules by name, and all modules of a reusable pipeline as `NAME/*`, of which only `result` is known. */
+function needsData(meter: Meter, needs: ExpressionContext['needs']): Value {
+  return new LazyMap(
+    meter,
+    () => Object.keys(needs),
+    (name) => {
+      if (Object.hasOwn(needs, name)) return dataOf(meter, needs[name]);
+      if (!name.endsWith('/*')) return undefined;
+      const part = name.slice(0, -2);
+      const all = Object.entries(needs);
+      meter.charge(all.length * STEPS_PER_NODE);
+      const results = all.flatMap(([each, { result = 'success' }]) =>
+        each.startsWith(`${part}/`) || each.startsWith(`${part} (`) ? [result] : [],
+      );
+      const result = ['failure', 'cancelled', 'success'].find((word) => results.includes(word));
+      return dataOf(meter, { result: result ?? (results.length === 0 ? 'success' : 'skipped') });
+    },
+  );
+}
+
+/** Fields of the item itself come before `value` and `index`. */
+function itemData(meter: Meter, item: ExpressionContext['item']): Value {
+  if (item === undefined) return new data.Null();
+  const { index, value, written = value, path } = item;
+  const fields = (whole: Json): Json => {
+    if (path !== undefined)
+      return { path, name: path.slice(path.lastIndexOf('/') + 1), index, [WHOLE_ITEM]: path };
+    const own = typeof whole === 'object' && whole !== null ? Object.entries(whole) : [];
+    meter.charge(own.length * STEPS_PER_NODE);
+    return { value: whole, index, ...Object.fromEntries(own), [WHOLE_ITEM]: whole };
+  };
+  return dataOf(meter, fields(value), item.written === undefined ? undefined : fields(written));
+}
+
+function hashFilesFunction(meter: Meter, { hashFiles }: ExpressionContext): Functions {
+  if (hashFiles === undefined) return {};
+  return {
+    [HASH_FILES.name]: (...patterns) => {
+      meter.charge(STEPS_PER_HASH);
+      return new data.StringData(hashFiles(patterns.map((pattern) => textOf(meter, pattern))));
+    },
+  };
+}
+
+/** What an expression over parameters, and maybe an item, gives. @throws Error when it cannot be evaluated. */
+export function evaluateOverParams(
+  text: string,
+  params: Readonly<Record<string, Json>>,
+  item?: ExpressionContext['item'],
+): Noted {
+  const meter = new Meter();
+  meter.charge(parsingSteps(text));
+  const scope = new Scope(meter, { params, ...(item === undefined ? {} : { item }) });
+  return notedOf(meter, scope.evaluate(parseExpression(text)));
+}
+
+/** The cost of parsing an expression and setting up its evaluation. */
+export function parsingSteps(text: string): number {
+  return 100 + 2 * text.length;
+}
+
+/** Evaluates one condition for any number of items. Data that was converted for one item is reused for the next. */
+export class ConditionEvaluation {
+  readonly #expression: Expr;
+  readonly #meter = new Meter();
+  readonly #scope: Scope;
+  #standing = SUCCESS;
+  #readsStanding = false;
+
+  constructor(expression: Expr, context: Partial<ExpressionContext>) {
+    this.#expression = expression;
+    const is = (standing: number) => (): Value => {
+      this.#readsStanding = true;
+      return new data.BooleanData(this.#standing === standing);
+    };
+    this.#scope = new Scope(this.#meter, context, {
+      success: is(SUCCESS),
+      failure: is(FAILURE),
+      cancelled: is(CANCELLED),
+      always: () => new data.BooleanData(true),
+    });
+  }
+
+  /** The steps of all evaluations so far. */
+  get steps(): number {
+    return this.#meter.steps;
+  }
+
+  /**
+   * Returns the bits of the given standings (`core/cell/state/conditions.ts`) under which the condition holds.
+   * @throws Error when it cannot be evaluated.
+   */
+  under(standings: readonly number[], item?: ExpressionContext['item']): number {
+    this.#meter.restart();
+    this.#scope.set('item', itemData(this.#meter, item));
+    let bits = 0;
+    let holds: boolean | undefined;
+    this.#readsStanding = false;
+    for (const standing of standings) {
+      this.#standing = standing;
+      // A result that did not depend on the standing is the same for all of them.
+      if (holds === undefined || this.#readsStanding)
+        holds = truthy(this.#scope.evaluate(this.#expression));
+      if (holds) bits |= standing;
+    }
+    return bits;
+  }
+}

@@ -1,0 +1,133 @@
+/** Replaces the library's functions that can build large values or take more than linear time with ones that are metered. */
+import { data, wellKnownFunctions } from '@actions/expressions';
+import type { FunctionDefinition } from '@actions/expressions/funcs/info';
+import { equals } from '@actions/expressions/result';
+import { parseNoted, type Noted } from '../../core/lib/written.ts';
+import type { Meter } from './meter.ts';
+import { chargeCaseFolding, dataOf, jsonTextOf, lengthOf, textOf, type Value } from './values.ts';
+import { FROM_JSON_DEPTH_MAX } from '../limits.ts';
+
+/** The cost of parsing one JSON value with the original text of its number. */
+const STEPS_PER_PARSED_VALUE = 30;
+const STEPS_PER_COMPARISON = 4;
+const STEPS_PER_JOINED_ITEM = 3;
+const STEPS_PER_PLACEHOLDER = 8;
+/** The engine's substring search can take quadratic time for longer patterns. */
+const SEARCH_PREFIX_LENGTH = 128;
+const SHOWN_LENGTH_MAX = 80;
+
+export type Functions = Readonly<Record<string, (...args: Value[]) => Value>>;
+
+/** @param more adds functions by their lower-case names. The parser has already checked the number of arguments. */
+export function meteredFunctions(meter: Meter, more: Functions): Map<string, FunctionDefinition> {
+  // A condition often parses the same list for each of its items.
+  let parsed: { readonly text: string; readonly noted: Noted } | undefined;
+  const comparing =
+    (name: string) =>
+    (...operands: Value[]): Value => {
+      for (const operand of operands) chargeCaseFolding(meter, operand);
+      return wellKnownFunctions[name]!.call(...operands);
+    };
+  const functions: Functions = {
+    startswith: comparing('startswith'),
+    endswith: comparing('endswith'),
+    tojson: (value) => new data.StringData(jsonTextOf(meter, value, 2)),
+    fromjson: (value) => {
+      const text = value.coerceString();
+      if (parsed?.text !== text) parsed = { text, noted: parseJson(meter, text) };
+      return dataOf(meter, parsed.noted.value, parsed.noted.written);
+    },
+    join: (list, separator?: Value) => new data.StringData(join(meter, list, separator)),
+    format: (form, ...values) => new data.StringData(format(meter, form.coerceString(), values)),
+    contains: (whole, part) => new data.BooleanData(contains(meter, whole, part)),
+    ...more,
+  };
+  return new Map(
+    Object.entries(functions).map(([name, call]) => [
+      name,
+      { name, minArgs: 0, maxArgs: Infinity, call },
+    ]),
+  );
+}
+
+function join(meter: Meter, list: Value, separator: Value | undefined): string {
+  const items = list instanceof data.Array ? list.values() : [list];
+  meter.charge(items.length * STEPS_PER_JOINED_ITEM);
+  return meter.join(
+    items.map((item) => textOf(meter, item)),
+    separator === undefined ? ',' : textOf(meter, separator),
+  );
+}
+
+function format(meter: Meter, form: string, values: readonly Value[]): string {
+  const pieces: string[] = [];
+  let copied = 0;
+  for (const { 0: token, 1: number, index } of form.matchAll(
+    /\{\{|\}\}|\{(\d+)(?!\d)[^}]*\}|[{}]/g,
+  )) {
+    meter.charge(STEPS_PER_PLACEHOLDER);
+    if (token.length === 1)
+      throw new Error(`The following format string is invalid: ${shown(form)}`);
+    const piece = number === undefined ? token[0] : values[Number(number)]?.coerceString();
+    if (piece === undefined)
+      throw new Error(
+        `The following format string references more arguments than were supplied: ${shown(form)}`,
+      );
+    pieces.push(form.slice(copied, index), piece);
+    copied = index + token.length;
+  }
+  return meter.join([...pieces, form.slice(copied)]);
+}
+
+function contains(meter: Meter, whole: Value, part: Value): boolean {
+  if (whole instanceof data.Array)
+    return whole.values().some((item) => {
+      meter.charge(STEPS_PER_COMPARISON);
+      meter.chargeText(lengthOf(item) + lengthOf(part));
+      for (const operand of [part, item]) chargeCaseFolding(meter, operand);
+      return equals(part, item);
+    });
+  if (!whole.primitive || !part.primitive) return false;
+  for (const operand of [whole, part]) chargeCaseFolding(meter, operand);
+  const text = whole.coerceString().toLowerCase();
+  const wanted = part.coerceString().toLowerCase();
+  const prefix = wanted.slice(0, SEARCH_PREFIX_LENGTH);
+  for (let at = text.indexOf(prefix); at !== -1; at = text.indexOf(prefix, at + 1)) {
+    meter.chargeText(wanted.length);
+    if (text.startsWith(wanted, at)) return true;
+  }
+  return false;
+}
+
+function parseJson(meter: Meter, text: string): Noted {
+  const isClosed = chargeJson(meter, text);
+  try {
+    if (isClosed) return parseNoted(text);
+  } catch {
+    // The error below shows the text, which says more than the parser's message.
+  }
+  throw new Error(`fromJSON: not JSON: ${shown(text)}`);
+}
+
+/** Charges for the values in JSON text and checks its depth before it is parsed. Returns false if a string is left open. */
+function chargeJson(meter: Meter, text: string): boolean {
+  meter.chargeText(2 * text.length);
+  let depth = 0;
+  let isInString = false;
+  for (let at = 0; at < text.length; at++) {
+    const char = text[at];
+    if (char === '"') isInString = !isInString;
+    else if (isInString) at += char === '\\' ? 1 : 0;
+    else if (char === ']' || char === '}') depth--;
+    else if (char === ',' || char === '[' || char === '{') {
+      meter.charge(STEPS_PER_PARSED_VALUE);
+      if (char !== ',' && ++depth > FROM_JSON_DEPTH_MAX)
+        throw new Error(`fromJSON: the nesting exceeds the limit of ${FROM_JSON_DEPTH_MAX} levels`);
+    }
+  }
+  return !isInString;
+}
+
+function shown(text: string): string {
+  return text.length > SHOWN_LENGTH_MAX ? `${text.slice(0, SHOWN_LENGTH_MAX)}…` : text;
+}

@@ -1,0 +1,219 @@
+/**
+ * Reads `cache`: `true` for results that stand for executions, or what GitHub's action and GitLab say of files that later
+ * runs find again.
+ */
+import {
+  CACHE_KEY_WRITTEN_MAX,
+  CACHES_PER_MODULE_MAX,
+  FILES_PER_MODULE_MAX,
+  PATTERN_LENGTH_MAX,
+  RESTORE_KEYS_MAX,
+} from '../../core/cell/spec/limits.ts';
+import type { KeyedCache } from '../../records/module.ts';
+import { Fields } from '../text/map-reader.ts';
+import { homeCache } from './home-caches.ts';
+import type { InputMap, InputNode } from '../text/input.ts';
+import {
+  cacheEnds,
+  cacheKeyKeys,
+  cacheKeys,
+  cachePolicies,
+  foreignCacheKeys,
+} from '../model/keys.ts';
+import type { PipelineAction } from '../model/model.ts';
+import { quote, type Problems, type Span } from '../text/problems.ts';
+import { literal } from '../expressions/renaming.ts';
+
+/** Text with expressions, and where it stands. */
+interface Written {
+  readonly text: string;
+  readonly span: Span;
+}
+
+export interface CacheDraft {
+  /** A result of the same work stands for its execution. */
+  readonly cache: boolean;
+  readonly caches: readonly KeyedCache[];
+  /** Keys as people wrote them. */
+  readonly keys: readonly Written[];
+}
+
+const ALLOWED = 'true, { key: TEXT, paths: [FOLDER] }, or a list of those';
+
+export function checkCache(fields: Fields, action: PipelineAction, problems: Problems): CacheDraft {
+  const node = fields.get('cache');
+  const none = { caches: [], keys: [] };
+  if (node === undefined) return { cache: false, ...none };
+  if (node.kind === 'scalar' && typeof node.value === 'boolean')
+    return { cache: checkSameWork(node.value, fields, action, problems), ...none };
+  const entries = node.kind === 'list' ? node.items : [node];
+  const maps = entries.filter((entry) => entry.kind === 'map');
+  if (maps.length < entries.length || maps.length === 0) {
+    const wrong = entries.find((entry) => entry.kind !== 'map') ?? node;
+    fields.wrong(wrong, 'cache', 'does not say what is kept', { allowed: ALLOWED });
+    return { cache: false, ...none };
+  }
+  if (maps.length > CACHES_PER_MODULE_MAX)
+    fields.wrong(node, 'cache', `has ${maps.length} entries`, {
+      allowed: `at most ${CACHES_PER_MODULE_MAX}`,
+    });
+  if (action.type === 'call')
+    problems.add(
+      fields.keySpan('cache'),
+      `${fields.label('cache')} of files is not for registered functions`,
+      { hint: 'they have no folder of their own; use `run` or `uses: ./file.ts#function`' },
+    );
+  const drafts = maps.map((map) => checkKeyed(map, fields.label('cache'), problems));
+  return {
+    cache: false,
+    caches: drafts.map(({ cache }) => cache),
+    keys: drafts.flatMap(({ keys }) => keys),
+  };
+}
+
+function checkSameWork(
+  isWanted: boolean,
+  fields: Fields,
+  action: PipelineAction,
+  problems: Problems,
+): boolean {
+  if (!isWanted) return false;
+  const effectful = fields.get('effectful');
+  const span = fields.keySpan('cache');
+  if (effectful?.kind === 'scalar' && effectful.value === true) {
+    problems.add(span, `${fields.label('cache')} and \`effectful\` exclude each other`, {
+      hint: 'what is done outside would not be done; keep one of them',
+    });
+  }
+  if (action.type === 'call')
+    problems.add(span, `${fields.label('cache')} is not for registered functions`, {
+      hint: 'a result stands for the same code only, and the code of a function that a program registered is not known; use `uses: ./file.ts#function`',
+    });
+  return true;
+}
+
+function checkKeyed(
+  map: InputMap,
+  where: string,
+  problems: Problems,
+): { readonly cache: KeyedCache; readonly keys: readonly Written[] } {
+  const fields = new Fields(map, where, { known: cacheKeys, foreign: foreignCacheKeys }, problems);
+  const key = checkKey(fields, map.span, problems);
+  const restoreKeys = linesOf(fields, 'restore-keys', RESTORE_KEYS_MAX);
+  const paths = linesOf(fields, 'paths', FILES_PER_MODULE_MAX);
+  const given = fields.get('paths');
+  if (given === undefined || (given.kind === 'list' && given.items.length === 0))
+    problems.add(map.span, `${where} names no \`paths\``, {
+      allowed: 'folders, files and patterns below the work folder',
+    });
+  for (const path of paths) checkPath(path, fields, problems);
+  return {
+    cache: {
+      key: key.text,
+      restoreKeys: restoreKeys.map(({ text }) => text),
+      paths: paths.map(({ text }) => plainPath(text)),
+      policy: oneOf(fields, 'policy', cachePolicies),
+      when: oneOf(fields, 'when', cacheEnds),
+    },
+    keys: [key, ...restoreKeys],
+  };
+}
+
+function checkKey(fields: Fields, span: Span, problems: Problems): Written {
+  const node = fields.get('key');
+  if (node === undefined) {
+    problems.add(span, `${fields.where} has no \`key\``, {
+      allowed: "text with expressions, such as npm-${{ hashFiles('package-lock.json') }}",
+    });
+    return { text: '-', span };
+  }
+  const text = node.kind === 'map' ? keyOfFiles(node, fields, problems) : textOf(node, fields);
+  if (text === '' || text.length > CACHE_KEY_WRITTEN_MAX || !text.isWellFormed()) {
+    fields.wrong(node, 'key', 'does not fit', {
+      allowed: `1 to ${CACHE_KEY_WRITTEN_MAX} characters`,
+    });
+    return { text: '-', span: node.span };
+  }
+  return { text, span: node.span };
+}
+
+/** A number or a word that YAML takes for a value is as good a key as any other. */
+function textOf(node: InputNode, fields: Fields): string {
+  if (node.kind === 'scalar' && node.value !== null && typeof node.value !== 'string')
+    return node.source;
+  return fields.text('key') ?? '-';
+}
+
+/** GitLab's `key: { files: [package-lock.json], prefix: npm }`. */
+function keyOfFiles(map: InputMap, cache: Fields, problems: Problems): string {
+  const fields = new Fields(map, cache.label('key'), { known: cacheKeyKeys }, problems);
+  const files = fields.texts('files', FILES_PER_MODULE_MAX) ?? [];
+  if (files.length === 0) {
+    problems.add(map.span, `${fields.where} names no \`files\``, {
+      allowed: '{ files: [package-lock.json] }',
+    });
+    return '-';
+  }
+  const prefix = fields.text('prefix');
+  const named = files.map(({ text }) => literal(text)).join(', ');
+  return `${prefix === undefined ? '' : `${prefix}-`}\${{ hashFiles(${named}) || 'default' }}`;
+}
+
+/** A list, or a text with a line for each, as GitHub has them. */
+function linesOf(fields: Fields, key: string, max: number): readonly Written[] {
+  const given = fields.texts(key, max) ?? [];
+  const lines = given.flatMap(({ text, span }) =>
+    text
+      .split('\n')
+      .map((line) => ({ text: line.trim(), span }))
+      .filter((line) => line.text !== ''),
+  );
+  const node = fields.get(key);
+  if (node !== undefined && given.length > 0 && (lines.length === 0 || lines.length > max)) {
+    fields.wrong(node, key, lines.length === 0 ? 'is empty' : `has ${lines.length} lines`, {
+      allowed: `1 to ${max}`,
+    });
+    return [];
+  }
+  return lines;
+}
+
+function checkPath({ text, span }: Written, fields: Fields, problems: Problems): void {
+  const refuse = (says: string, hint?: string): void =>
+    problems.add(span, `${fields.label('paths')}: ${quote(text)} ${says}`, {
+      allowed: 'folders, files and patterns below the work folder',
+      hint,
+    });
+  if (text.length > PATTERN_LENGTH_MAX) refuse(`has more than ${PATTERN_LENGTH_MAX} characters`);
+  else if (text.includes('${{')) refuse('holds an expression, which only the keys may');
+  else if (text.startsWith('!'))
+    refuse('says what stays away', 'remove it at the end of the command');
+  else if (/[\p{Cc}\\]/u.test(text) || !text.isWellFormed())
+    refuse('holds a backslash, a control character or half of a surrogate pair');
+  else if (/^(?:~|\/|[A-Za-z]:)/.test(text) || text.split('/').includes('..'))
+    refuse('lies outside of the work folder', insteadOf(text));
+  else if (plainPath(text) === '') refuse('is the whole work folder', 'name what is in it');
+}
+
+function insteadOf(path: string): string {
+  const home = homeCache(path);
+  return home === undefined
+    ? 'modules share what lies there: let the program keep it in the work folder, `$SKEIN_WORK_DIR`'
+    : `begin the command with ${quote(home.setting)}, and name ${quote(home.path)} here`;
+}
+
+/** `./target/` → `target`. */
+function plainPath(text: string): string {
+  return text
+    .split('/')
+    .filter((part) => part !== '' && part !== '.')
+    .join('/');
+}
+
+function oneOf<const T extends string>(fields: Fields, key: string, words: readonly T[]): T {
+  const text = fields.text(key);
+  const found = words.find((word) => word === text);
+  if (text !== undefined && found === undefined)
+    fields.wrong(fields.get(key)!, key, 'is not known', { allowed: words.join(', ') });
+  return found ?? words[0]!;
+}

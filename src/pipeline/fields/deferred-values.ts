@@ -1,0 +1,187 @@
+/**
+ * Words of a module that may be an expression, as at GitHub: `continue-on-error: ${{ matrix.experimental }}`. They are settled
+ * when a run is submitted, so that nodes get plain values.
+ */
+import { PARALLEL_MAX } from '../../core/cell/spec/limits.ts';
+import type { ForeachSource } from '../../core/cell/spec/foreach-spec.ts';
+import type { Json, ModuleSpec } from '../../core/cell/spec/types.ts';
+import { jsonText } from '../../core/lib/json-text.ts';
+import { SkeinError } from '../../errors.ts';
+import { onlyExpression } from '../expressions/syntax.ts';
+import { evaluateOverParams } from '../expressions/expressions.ts';
+import type { InputEntry, InputMap } from '../text/input.ts';
+import { TIMEOUT_MS_MAX } from '../limits.ts';
+import type { GivenParams } from '../compile/lists.ts';
+import type { OpenWord, PipelineModule } from '../model/model.ts';
+import { quote, type Problems, type Span } from '../text/problems.ts';
+import { checkTemplate, type Scope } from '../check/references.ts';
+import { namesIn } from '../expressions/renaming.ts';
+import { readsAny } from '../compile/placeholders.ts';
+
+/** What stands in place of the expression while the rest of the module is checked. */
+const placeholders: Readonly<Record<OpenWord, boolean | number>> = {
+  'continue-on-error': false,
+  'timeout-minutes': 30,
+  'fail-fast': true,
+  'max-parallel': PARALLEL_MAX,
+};
+const MINUTE_MS = 60_000;
+
+export interface OpenDraft {
+  readonly word: OpenWord;
+  /** Without `${{ }}`. */
+  readonly text: string;
+  readonly written: string;
+  readonly span: Span;
+}
+
+/** @returns the module with plain values in place of these expressions, also under `strategy`. */
+export function takeOpenWords(map: InputMap): { plain: InputMap; open: readonly OpenDraft[] } {
+  const open: OpenDraft[] = [];
+  const entries = map.entries.map((entry): InputEntry => {
+    const { key, value } = entry;
+    if (key === 'strategy' && value.kind === 'map') {
+      const inner = takeOpenWords(value);
+      open.push(...inner.open);
+      return { ...entry, value: inner.plain };
+    }
+    if (!Object.hasOwn(placeholders, key) || value.kind !== 'scalar') return entry;
+    const text = onlyExpression(value.value);
+    if (text === undefined) return entry;
+    const word = key as OpenWord;
+    open.push({ word, text, written: String(value.value), span: value.span });
+    return { ...entry, value: { ...value, value: placeholders[word] } };
+  });
+  return open.length === 0 ? { plain: map, open } : { plain: { ...map, entries }, open };
+}
+
+/** Adds a problem for each that reads what is not known when a run is submitted. */
+export function checkOpenWords(
+  { module, open, isPart }: { module: PipelineModule; open: readonly OpenDraft[]; isPart: boolean },
+  file: string,
+  scope: Scope,
+  problems: Problems,
+): void {
+  for (const { word, text, written, span } of open) {
+    const label = `module ${quote(module.name)}: ${quote(word)}`;
+    if (isPart) {
+      problems.add(span, `${label} cannot be an expression beside \`uses\` of another pipeline`);
+      continue;
+    }
+    const before = problems.count;
+    checkTemplate(written, span, file, { ...scope, label }, problems);
+    if (problems.count > before) continue;
+    const isByItem =
+      word === 'continue-on-error' &&
+      scope.item === 'value' &&
+      module.foreach?.source.type !== 'need';
+    const known = isByItem ? ['params', 'item', 'matrix'] : ['params'];
+    const other = namesIn(text).find(({ context }) => !known.includes(context));
+    if (other !== undefined)
+      problems.add(span, `${label} cannot be made of ${quote(other.context)}`, {
+        hint:
+          word === 'continue-on-error'
+            ? 'it is settled when the run is submitted: of params, and of the items of a list that is known then'
+            : 'it is settled when the run is submitted, for all items together: of params',
+      });
+  }
+}
+
+/** The module with the values that its expressions have in this run. @throws SkeinError PARAM_INVALID */
+export function withOpenWords(
+  module: ModuleSpec,
+  { open }: Pick<PipelineModule, 'open'>,
+  given: GivenParams,
+): ModuleSpec {
+  if (open === undefined) return module;
+  const values = new Values(module.name, open, given);
+  const minutes = values.number('timeout-minutes', 0, TIMEOUT_MS_MAX / MINUTE_MS);
+  const { foreach } = module;
+  const parallel = values.number('max-parallel', 1, PARALLEL_MAX);
+  if (parallel !== undefined && !Number.isInteger(parallel))
+    throw values.wrong('max-parallel', parallel, 'a whole number');
+  return {
+    ...module,
+    ...(minutes === undefined ? {} : { timeoutMs: Math.round(minutes * MINUTE_MS) }),
+    ...(foreach === undefined
+      ? {}
+      : {
+          foreach: {
+            ...foreach,
+            failFast: values.flag('fail-fast') ?? foreach.failFast,
+            parallelMax: 'max-parallel' in open ? (parallel ?? 0) : foreach.parallelMax,
+          },
+        }),
+    ...excuses(values, foreach?.source),
+  };
+}
+
+/** Where all items agree it is said of the module, which nodes of earlier versions understand, too. */
+function excuses(
+  values: Values,
+  source: ForeachSource | undefined,
+): Pick<ModuleSpec, 'continueOnError' | 'excusedItems'> {
+  const items = source?.type === 'list' ? source.values : [null];
+  const excusedItems = items.flatMap((value, index) =>
+    values.flag('continue-on-error', { value, index }) === true ? [index] : [],
+  );
+  if (excusedItems.length === 0) return {};
+  return excusedItems.length === items.length ? { continueOnError: true } : { excusedItems };
+}
+
+type Item = Parameters<typeof evaluateOverParams>[2];
+
+/** Undefined is as if the word were left out: so it is where a parameter was not given. */
+class Values {
+  readonly #module: string;
+  readonly #open: NonNullable<PipelineModule['open']>;
+  readonly #given: GivenParams;
+
+  constructor(module: string, open: NonNullable<PipelineModule['open']>, given: GivenParams) {
+    this.#module = module;
+    this.#open = open;
+    this.#given = given;
+  }
+
+  flag(word: OpenWord, item?: Item): boolean | undefined {
+    const value = this.#of(word, item);
+    if (value === undefined || typeof value === 'boolean') return value;
+    if (value === 'true' || value === 'false') return value === 'true';
+    throw this.wrong(word, value, 'true or false');
+  }
+
+  number(word: OpenWord, min: number, max: number): number | undefined {
+    const value = this.#of(word);
+    if (value === undefined) return undefined;
+    const number = typeof value === 'string' || typeof value === 'number' ? Number(value) : NaN;
+    if (number >= min && number <= max) return number;
+    throw this.wrong(word, value, `a number from ${min} to ${max}`);
+  }
+
+  wrong(word: OpenWord, value: Json, wanted: string): SkeinError {
+    return this.#refusal(word, `is ${quote(jsonText(value))}, and must be ${wanted}`);
+  }
+
+  #refusal(word: OpenWord, says: string): SkeinError {
+    const what = `module ${quote(this.#module)}: ${quote(word)}`;
+    return new SkeinError('PARAM_INVALID', `${what}: ${quote(this.#open[word]!)} ${says}`);
+  }
+
+  #of(word: OpenWord, item?: Item): Json | undefined {
+    const text = this.#open[word];
+    if (text === undefined || readsAny(text, this.#given.standIns)) return undefined;
+    // A parameter of a part may be given what a module leaves.
+    if (
+      namesIn(text).some(
+        ({ context }) => context !== 'params' && (context !== 'item' || item === undefined),
+      )
+    )
+      throw this.#refusal(word, 'is not known when the run is submitted');
+    try {
+      const { value } = evaluateOverParams(text, this.#given.params, item);
+      return value === null || value === '' ? undefined : value;
+    } catch (error) {
+      throw this.#refusal(word, `cannot be evaluated: ${(error as Error).message}`);
+    }
+  }
+}

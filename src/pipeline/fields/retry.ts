@@ -1,0 +1,110 @@
+/** Reads `retry`: how often a module is tried, with which waits, and after which failures. */
+import { RETRY_ENDS_MAX, RETRY_FACTOR_MAX } from '../../core/cell/spec/limits.ts';
+import type { RetrySpec } from '../../core/cell/spec/types.ts';
+import { Fields } from '../text/map-reader.ts';
+import type { InputNode } from '../text/input.ts';
+import { laterRetryKeys, retryErrors, retryKeys } from '../model/keys.ts';
+import { ATTEMPTS_MAX, BACKOFF_MS_MAX, EXIT_CODE_MAX } from '../limits.ts';
+import { DEFAULT_RETRY } from '../model/model.ts';
+import { didYouMean, type Problems } from '../text/problems.ts';
+import { suggest } from '../text/suggest.ts';
+
+export function checkRetry(fields: Fields, where: string, problems: Problems): RetrySpec {
+  const node = fields.get('retry');
+  if (node === undefined) return DEFAULT_RETRY;
+  const bounds = { min: 1, max: ATTEMPTS_MAX };
+  if (node.kind === 'scalar' && typeof node.value === 'number')
+    return { ...DEFAULT_RETRY, attempts: fields.integer('retry', bounds) ?? 1 };
+  if (node.kind !== 'map') {
+    fields.wrong(node, 'retry', 'must be a number or a map', {
+      allowed: `a number of attempts, or a map with ${retryKeys.join(', ')}`,
+    });
+    return DEFAULT_RETRY;
+  }
+  const retry = new Fields(
+    node,
+    `${where}: \`retry\``,
+    { known: retryKeys, later: laterRetryKeys },
+    problems,
+  );
+  const only = checkEnds(retry, 'only');
+  const never = checkEnds(retry, 'never');
+  return {
+    attempts: retry.integer('attempts', bounds) ?? DEFAULT_RETRY.attempts,
+    backoffMs:
+      retry.duration('backoff', { min: 0, max: BACKOFF_MS_MAX }) ?? DEFAULT_RETRY.backoffMs,
+    factor: retry.number('factor', { min: 1, max: 100 }) ?? DEFAULT_RETRY.factor,
+    jitter: retry.flag('jitter') ?? DEFAULT_RETRY.jitter,
+    capMs: retry.duration('cap', { min: 0, max: BACKOFF_MS_MAX }) ?? DEFAULT_RETRY.capMs,
+    ...(only === undefined ? {} : { only }),
+    ...(never === undefined ? {} : { never }),
+    ...checkMemory(retry, fields),
+  };
+}
+
+const MEMORY_FORM = 'x2, x1.5 and the like, up to x100';
+
+/** How many times as much memory the next attempt asks for. */
+function checkMemory(retry: Fields, module: Fields): Pick<RetrySpec, 'memoryFactor'> {
+  const node = retry.get('memory');
+  if (node === undefined) return {};
+  const text = node.kind === 'scalar' ? node.source : '';
+  const factor = Number(/^x(\d{1,3}(?:\.\d{1,9})?)$/.exec(text)?.[1]);
+  if (!(factor >= 1 && factor <= RETRY_FACTOR_MAX)) {
+    retry.wrong(node, 'memory', 'must say how many times as much', {
+      allowed: MEMORY_FORM,
+      hint: /^\d+(\.\d+)?$/.test(text) ? didYouMean(`x${text}`) : undefined,
+    });
+    return {};
+  }
+  const requires = module.get('requires');
+  const isAsked = requires?.kind === 'map' && requires.entries.some(({ key }) => key === 'memory');
+  if (retry.get('attempts') === undefined)
+    retry.wrong(node, 'memory', 'is for further attempts, and there is one', {
+      hint: 'add `attempts: 3`',
+    });
+  if (!isAsked)
+    retry.wrong(node, 'memory', 'raises what the module asks for, and it asks for no memory', {
+      hint: 'write `requires: { memory: 2GiB }` beside `retry`, with what it usually takes',
+    });
+  return { memoryFactor: factor };
+}
+
+/** One exit code or error, or a list of them, each as text. */
+function checkEnds(retry: Fields, key: 'only' | 'never'): readonly string[] | undefined {
+  const node = retry.get(key);
+  if (node === undefined) return undefined;
+  const items = node.kind === 'list' ? node.items : [node];
+  if (items.length === 0 || items.length > RETRY_ENDS_MAX)
+    return retry.wrong(node, key, `has ${items.length} items`, {
+      allowed: `1 to ${RETRY_ENDS_MAX}`,
+    });
+  const ends = items.map((item) => {
+    const end = endOf(item);
+    if (end === undefined)
+      retry.wrong(item, key, 'must name exit codes or errors', {
+        allowed: `whole numbers from 1 to ${EXIT_CODE_MAX}, ${retryErrors.join(', ')}`,
+        hint: hintFor(item),
+      });
+    return end;
+  });
+  return ends.filter((end) => end !== undefined);
+}
+
+function endOf(node: InputNode): string | undefined {
+  const value = node.kind === 'scalar' ? node.value : undefined;
+  const isEnd =
+    typeof value === 'number'
+      ? Number.isInteger(value) && value >= 1 && value <= EXIT_CODE_MAX
+      : retryErrors.some((error) => error === value);
+  return isEnd ? String(value) : undefined;
+}
+
+function hintFor(node: InputNode): string | undefined {
+  if (node.kind !== 'scalar' || typeof node.value !== 'string') return undefined;
+  if (/^\d+$/.test(node.value)) return 'write exit codes without quotes';
+  const word = node.value.toUpperCase();
+  // `timeout` is MODULE_TIMEOUT.
+  const meant = retryErrors.find((error) => error.endsWith(`_${word}`));
+  return didYouMean(meant ?? suggest(word, retryErrors));
+}

@@ -1,0 +1,112 @@
+/**
+ * `services` of a module: programs that are started before its command, in the same place, and end with it. They become a
+ * part of the command, so that nodes know nothing of them: what a command leaves in the background ends with it anyway.
+ */
+import { serviceWords } from '../../core/plan/explain/services.ts';
+import { Fields, isReserved } from '../text/map-reader.ts';
+import type { InputEntry } from '../text/input.ts';
+import { serviceKeys } from '../model/keys.ts';
+import { KEY_LENGTH_MAX, SERVICES_MAX } from '../limits.ts';
+import type { Service } from '../model/model.ts';
+import { quote, type Problems } from '../text/problems.ts';
+
+const READY_MS = 60_000;
+const READY_MS_MAX = 3_600_000;
+
+export function checkServices(fields: Fields, problems: Problems): readonly Service[] {
+  const map = fields.map('services');
+  if (map === undefined) return [];
+  if (fields.get('run') === undefined)
+    problems.add(
+      fields.keySpan('services'),
+      `${fields.label('services')} belongs to \`run\`, which this module does not have`,
+    );
+  if (map.entries.length > SERVICES_MAX)
+    problems.add(map.span, `${fields.label('services')} has ${map.entries.length} entries`, {
+      allowed: `at most ${SERVICES_MAX}`,
+    });
+  return map.entries
+    .slice(0, SERVICES_MAX)
+    .flatMap((entry) => readService(entry, fields, problems) ?? []);
+}
+
+function readService(
+  { key: name, keySpan, value }: InputEntry,
+  fields: Fields,
+  problems: Problems,
+): Service | undefined {
+  const where = `${fields.label('services')}: ${quote(name)}`;
+  if (!/^[\w.-]+$/.test(name) || isReserved(name))
+    problems.add(keySpan, `${where} cannot name a service`, { allowed: 'letters, digits, _ . -' });
+  if (value.kind !== 'map') {
+    problems.add(value.span, `${where} must be a map`, { allowed: serviceKeys.join(', ') });
+    return undefined;
+  }
+  const foreign = {
+    image: 'start the container with `run: docker run --rm …`',
+    ports: 'write `port: NAME`: the variable NAME has a free port',
+    options: 'write them into `run`',
+  };
+  const service = new Fields(value, where, { known: serviceKeys, foreign }, problems);
+  const run = service.text('run');
+  if (run === undefined || run.trim() === '') {
+    problems.add(keySpan, `${where} does nothing`, { allowed: 'run: COMMAND' });
+    return undefined;
+  }
+  const node = service.get('port');
+  const isNumber = node?.kind === 'scalar' && typeof node.value === 'number';
+  const port = isNumber ? node.source : service.text('port');
+  if (port !== undefined && (!/^[A-Za-z_]\w*$/.test(port) || port.length > KEY_LENGTH_MAX))
+    service.wrong(service.get('port')!, 'port', 'cannot name a variable', {
+      allowed: 'such as DB_PORT, which has the number then',
+      hint: isNumber
+        ? 'a program that takes no other port needs `ready`, and its module a `mutex`'
+        : undefined,
+    });
+  return {
+    name,
+    run,
+    port: port ?? '',
+    ready: service.text('ready') ?? '',
+    readyMs: service.duration('timeout', { min: 1000, max: READY_MS_MAX }) ?? READY_MS,
+  };
+}
+
+/** In what bash and a plain `sh` have in common: small systems have no other. */
+const START = [
+  // Without bash the system says which ports are in use, as Linux does.
+  'skein_open() { if [ -n "${BASH_VERSION:-}" ]; then (exec 3<>"/dev/tcp/127.0.0.1/$1") 2> /dev/null; else grep -qs ":$(printf %04X "$1") 0*:0000 0A" /proc/net/tcp /proc/net/tcp6; fi; }',
+  'skein_port() { skein_port=0; while [ "$skein_port" = 0 ] || skein_open "$skein_port"; do skein_port=$(($(od -An -N2 -tu2 /dev/urandom) % 20000 + 20000)); done; echo "$skein_port"; }',
+  'skein_run() { if command -v bash > /dev/null; then exec bash -eo pipefail -c "$1"; else exec sh -ec "$1"; fi; }',
+  // A question, not a step: as in any `if`, its last command answers it.
+  'skein_ready() { if [ -n "$1" ]; then if command -v bash > /dev/null; then bash -c "$1"; else sh -c "$1"; fi > /dev/null 2>&1; else [ -z "$2" ] || skein_open "$2"; fi; }',
+  // A full disk is no reason to fail here.
+  'skein_say() { echo "$1" 2> /dev/null >> "${SKEIN_PROGRESS:-/dev/null}" || :; }',
+  `skein_service() { skein_say "${serviceWords.waits('$1', '$2')}"`,
+  'skein_began=$(date +%s); (skein_run "$3") & skein_pid=$!',
+  `until skein_ready "$4" "$5"; do if ! kill -0 $skein_pid 2> /dev/null; then echo "${serviceWords.ended('$1')}" >&2; exit 1; fi`,
+  `if [ $(($(date +%s) - skein_began)) -ge "$2" ]; then echo "${serviceWords.late('$1', '$2')}" >&2; exit 1; fi`,
+  'sleep 0.1; done; skein_say "service $1 is ready"; }',
+].join('; ');
+
+/**
+ * What stands in front of the command, on its line.
+ * @param asShellText puts variables in place of expressions.
+ */
+export function startOf(
+  services: readonly Service[],
+  asShellText: (template: string) => string,
+): { readonly command: string; readonly env: Readonly<Record<string, string>> } {
+  if (services.length === 0) return { command: '', env: {} };
+  const env: Record<string, string> = {};
+  const parts = services.flatMap(({ name, run, port, ready, readyMs }, at) => {
+    env[`SKEIN_SERVICE_${at + 1}`] = asShellText(run);
+    env[`SKEIN_READY_${at + 1}`] = asShellText(ready);
+    const seconds = Math.ceil(readyMs / 1000);
+    return [
+      ...(port === '' ? [] : [`export ${port}=$(skein_port)`]),
+      `skein_service ${name} ${seconds} "$SKEIN_SERVICE_${at + 1}" "$SKEIN_READY_${at + 1}" "${port === '' ? '' : `$${port}`}"`,
+    ];
+  });
+  return { command: `${[START, ...parts].join('; ')}; `, env };
+}

@@ -1,0 +1,85 @@
+/** Files with variables that `env-file` names: read before anything is checked, relative to the pipeline. */
+import { readFile } from 'node:fs/promises';
+import path from 'node:path';
+import { parseEnv } from 'node:util';
+import { decodeText } from '../text/decode-text.ts';
+import { valueFault, type Fields } from '../text/map-reader.ts';
+import type { InputNode } from '../text/input.ts';
+import { ENV_WRITTEN_MAX, PIPELINE_FILE_BYTES_MAX } from '../limits.ts';
+import { entryOf, modulesIn } from '../reusable/load.ts';
+import { quote, type Problems, type Span } from '../text/problems.ts';
+import { asTemplate } from '../expressions/renaming.ts';
+
+/** By path as written. */
+export type EnvFiles = ReadonlyMap<string, Readonly<Record<string, string>>>;
+
+export const NO_ENV_FILES: EnvFiles = new Map();
+
+/** @param directory null: there are no files, and `env-file` is refused. */
+export async function loadEnvFiles(
+  root: InputNode | undefined,
+  directory: string | null,
+  problems: Problems,
+): Promise<EnvFiles> {
+  if (root?.kind !== 'map') return NO_ENV_FILES;
+  const named = [root, ...modulesIn(root)].flatMap(namedIn);
+  if (named.length === 0) return NO_ENV_FILES;
+  const files = new Map<string, Readonly<Record<string, string>>>();
+  for (const { text, span } of named) {
+    if (files.has(text)) continue;
+    const read =
+      directory === null
+        ? '`env-file` names a file, but only the text of the pipeline is here'
+        : await readEnvFile(path.resolve(directory, text), text);
+    if (typeof read === 'string') problems.add(span, read);
+    else files.set(text, read);
+  }
+  return files;
+}
+
+function namedIn(node: InputNode): { readonly text: string; readonly span: Span }[] {
+  const found = node.kind === 'map' ? entryOf(node, 'env-file') : undefined;
+  const items = found === undefined ? [] : found.kind === 'list' ? found.items : [found];
+  return items.flatMap((item) =>
+    item.kind === 'scalar' && typeof item.value === 'string'
+      ? [{ text: item.value, span: item.span }]
+      : [],
+  );
+}
+
+/** @returns what is wrong, if it is a text. */
+async function readEnvFile(file: string, name: string): Promise<Record<string, string> | string> {
+  const label = `\`env-file\`: ${quote(name)}`;
+  const bytes = await readFile(file).catch((error: NodeJS.ErrnoException) => error);
+  if (bytes instanceof Error)
+    return bytes.code === 'ENOENT'
+      ? `${label} is not there`
+      : `${label} cannot be read: ${bytes.message}`;
+  if (bytes.length > PIPELINE_FILE_BYTES_MAX)
+    return `${label} has ${bytes.length} bytes, at most ${PIPELINE_FILE_BYTES_MAX} are allowed`;
+  const decoded = decodeText(bytes);
+  if ('fault' in decoded) return `${label} ${decoded.fault}`;
+  const values = Object.entries(parseEnv(decoded.text)) as [string, string][];
+  if (values.length > ENV_WRITTEN_MAX)
+    return `${label} has ${values.length} variables, at most ${ENV_WRITTEN_MAX} are allowed`;
+  for (const [key, value] of values) {
+    const fault = key.startsWith('SKEIN_') ? 'is set by Skein' : valueFault(value);
+    if (fault !== undefined) return `${label}: ${quote(key)} ${fault}`;
+  }
+  return Object.fromEntries(values);
+}
+
+/** Later files have the last word. What looks like an expression in them is text. */
+export function envOfFiles(
+  fields: Fields,
+  files: EnvFiles,
+): [string, { readonly value: string; readonly span: Span }][] {
+  return (fields.texts('env-file', ENV_FILES_MAX) ?? []).flatMap(({ text, span }) =>
+    Object.entries(files.get(text) ?? {}).map(
+      ([name, value]) =>
+        [name, { value: asTemplate(value), span }] as [string, { value: string; span: Span }],
+    ),
+  );
+}
+
+const ENV_FILES_MAX = 16;

@@ -1,0 +1,301 @@
+/** Finds the files that a parameter names on this machine, and what they are called in a work folder. */
+import type { BigIntStats } from 'node:fs';
+import fs, { lstat, readdir, realpath, stat } from 'node:fs/promises';
+import { homedir } from 'node:os';
+import path from 'node:path';
+import { marksOf } from '../../core/cell/spec/files.ts';
+import { FILES_COUNT_MAX } from '../../core/cell/spec/limits.ts';
+import type { BlobFolder, FileMarks } from '../../core/cell/spec/types.ts';
+import { isWithin, linkTarget } from './links.ts';
+import type { FileParamType } from './param-files.ts';
+import { isFileName } from './param-files.ts';
+import { quote } from '../text/problems.ts';
+
+/** A file as it was when it was found: read later, it must still be that one. */
+export interface FoundFile {
+  /** Absolute. Behind links: two names of one file are read once. */
+  readonly file: string;
+  /** In the tree, with `/`; for a single file its name. */
+  readonly path: string;
+  readonly executable: boolean;
+  readonly size: number;
+  readonly modifiedNs: bigint;
+  readonly marks: FileMarks;
+  /** It is a symbolic link to this path in the same tree. */
+  readonly link?: string;
+}
+
+export interface FoundTree {
+  readonly files: readonly FoundFile[];
+  readonly folders: readonly BlobFolder[];
+}
+
+/** The rest of a sentence that begins with the parameter. */
+export class FilesProblem extends Error {}
+
+/**
+ * @param paths one for a `file`. @param directory where relative ones start.
+ * @throws FilesProblem
+ */
+export async function findFiles(
+  paths: readonly string[],
+  directory: string,
+  type: FileParamType,
+): Promise<FoundTree> {
+  const found = new Collection();
+  for (const given of paths) {
+    const isLiteral = (await statOf(path.resolve(directory, given))) !== undefined;
+    const text = isLiteral ? given : inHome(given, homedir());
+    const place = path.resolve(directory, text);
+    const there = await statOf(place);
+    if (there?.isFile() === true) {
+      const name = path.basename(place);
+      if (type === 'file' && !isFileName(name))
+        throw new FilesProblem(
+          `names ${quote(text)}, whose name is too long, or not one that a file can have on every node`,
+        );
+      found.add(foundFile(place, name, there), await realpath(place));
+    } else if (there?.isDirectory() === true) {
+      if (type === 'file')
+        throw new FilesProblem(
+          `must be a file, and ${quote(text)} is a folder: pack it, or give the parameter \`type: files\``,
+        );
+      await new FolderWalk(await realpath(place), found).all();
+    } else if (there !== undefined)
+      throw new FilesProblem(
+        `must be ${type === 'file' ? 'a file' : 'files'}, and ${quote(text)} is neither a file nor a folder: put what it gives with \`skein blob put -\` and give blob:CID`,
+      );
+    else if (type === 'files' && hasPattern(text)) await match(text, directory, found);
+    else
+      throw new FilesProblem(
+        `names ${quote(text)}, and there is no such file${path.isAbsolute(text) ? '' : ` in ${directory}`}`,
+      );
+  }
+  const tree = found.tree();
+  if (tree.files.length === 0)
+    throw new FilesProblem(
+      `names no files: ${paths.map(quote).join(', ')} ${paths.length === 1 ? 'has' : 'have'} none`,
+    );
+  return tree;
+}
+
+class Collection {
+  readonly #files = new Map<string, FoundFile>();
+  /** Where they really are, by path. */
+  readonly #real = new Map<string, string>();
+  readonly #folders = new Map<string, BlobFolder>();
+
+  /** @param real behind all links. */
+  add(file: FoundFile, real = file.file): void {
+    const other = this.#files.get(file.path);
+    if (other !== undefined && this.#real.get(file.path) !== real)
+      throw new FilesProblem(
+        `names two files that would both be ${quote(file.path)}: ${other.file} and ${file.file}`,
+      );
+    this.#files.set(file.path, file);
+    this.#real.set(file.path, real);
+    this.#checkCount();
+  }
+
+  /** The same folder of several places is one, with the marks of the first. */
+  addFolder(folder: BlobFolder): void {
+    if (!this.#folders.has(folder.path)) this.#folders.set(folder.path, folder);
+    this.#checkCount();
+  }
+
+  /** What a link leads to is not always among what was asked for: then it is as good as a file or folder of its own. */
+  tree(): FoundTree {
+    const isThere = ({ link }: { readonly link?: string }): boolean =>
+      link === undefined || this.#files.has(link) || this.#folders.has(link);
+    return {
+      files: Array.from(this.#files.values(), (file) => (isThere(file) ? file : withoutLink(file))),
+      folders: Array.from(this.#folders.values(), (folder) =>
+        isThere(folder) ? folder : withoutLink(folder),
+      ),
+    };
+  }
+
+  #checkCount(): void {
+    if (this.#files.size > FILES_COUNT_MAX || this.#folders.size > FILES_COUNT_MAX)
+      throw new FilesProblem(`names more than ${FILES_COUNT_MAX} files: pack them into one`);
+  }
+}
+
+function withoutLink<T extends { readonly link?: string }>(entry: T): Omit<T, 'link'> {
+  const { link: _link, ...rest } = entry;
+  return rest;
+}
+
+/** `~/x`, where no shell has read it. */
+export function inHome(text: string, home: string): string {
+  return text === '~' || text.startsWith('~/') ? path.join(home, text.slice(1)) : text;
+}
+
+function hasPattern(text: string): boolean {
+  return /[*?[{]/.test(text);
+}
+
+/** Paths in the tree start where the first part with a wildcard does: `src/*.c` gives what `src` gives, without its folders. */
+async function match(pattern: string, directory: string, found: Collection): Promise<void> {
+  const parts = pattern.split('/');
+  const first = parts.findIndex(hasPattern);
+  const root = path.resolve(
+    directory,
+    parts.slice(0, first).join('/') || (first === 1 ? '/' : '.'),
+  );
+  if ((await statOf(root))?.isDirectory() !== true)
+    throw new FilesProblem(`names ${quote(pattern)}, and there is no folder ${root}`);
+  const walk = new FolderWalk(await realpath(root), found);
+  let any = false;
+  for await (const entry of fs.glob(parts.slice(first).join('/'), {
+    cwd: root,
+    withFileTypes: true,
+  })) {
+    const where = path.relative(root, path.join(entry.parentPath, entry.name));
+    any = (await walk.fits(where.split(path.sep).join('/'))) || any;
+  }
+  if (!any)
+    throw new FilesProblem(
+      `names ${quote(pattern)}, which fits no file${path.isAbsolute(pattern) ? '' : ` in ${directory}`}`,
+    );
+}
+
+/** Links within the folder stay links. What they lead to comes along too, for nodes that make none. */
+class FolderWalk {
+  /** What it really is. */
+  readonly #root: string;
+  readonly #found: Collection;
+
+  constructor(root: string, found: Collection) {
+    this.#root = root;
+    this.#found = found;
+  }
+
+  all(): Promise<void> {
+    return this.#walk(this.#root, '', [this.#root]);
+  }
+
+  /** @param above what the folders on the way really are: a link may lead back up. */
+  async #walk(
+    real: string,
+    inTree: string,
+    above: readonly string[],
+    isLinked = false,
+  ): Promise<void> {
+    const names = await readdir(real).catch((error: unknown) => refuse(real, error));
+    for (const name of names.toSorted()) {
+      const file = path.join(real, name);
+      const where = inTree === '' ? name : `${inTree}/${name}`;
+      const { behind, link, there } = await this.#lookAt(file);
+      if (!there.isDirectory()) {
+        this.#found.add(foundFile(behind, where, there, link));
+        continue;
+      }
+      if (above.includes(behind))
+        throw new FilesProblem(`names ${quote(file)}, a link to a folder that it lies in`);
+      // A link says all of what is behind it.
+      if (!isLinked) this.#found.addFolder(foundFolder(file, where, there, link));
+      await this.#walk(behind, where, [...above, behind], isLinked || link !== undefined);
+    }
+  }
+
+  /** @param where what a pattern fits, in the tree. @returns whether it is a file. */
+  async fits(where: string): Promise<boolean> {
+    const { behind, link, there } = await this.#lookAt(path.join(this.#root, ...where.split('/')));
+    if (there.isDirectory()) return false;
+    this.#found.add(foundFile(behind, where, there, link));
+    return true;
+  }
+
+  async #lookAt(file: string): Promise<{
+    readonly behind: string;
+    readonly link: string | undefined;
+    readonly there: BigIntStats;
+  }> {
+    const itself = await lstat(file, { bigint: true }).catch((error: unknown) =>
+      missing(file, error),
+    );
+    const there = itself?.isSymbolicLink() === true ? await statOf(file) : itself;
+    if (there === undefined) throw nothingThere(file);
+    const behind = await realpath(file).catch((error: unknown) => refuse(file, error));
+    // What a link out of the folder leads to travels in its place: another machine has nothing there.
+    if (itself?.isSymbolicLink() !== true || !isWithin(this.#root, behind))
+      return { behind, link: undefined, there };
+    return { behind, link: await linkTarget(this.#root, file, behind), there };
+  }
+}
+
+const windows = process.platform === 'win32';
+
+/** @returns undefined when nothing is there. */
+function statOf(file: string): Promise<BigIntStats | undefined> {
+  return stat(file, { bigint: true }).catch((error: unknown) => missing(file, error));
+}
+
+function missing(file: string, error: unknown): undefined {
+  const { code } = error as NodeJS.ErrnoException;
+  if (code !== 'ENOENT' && code !== 'ENOTDIR') refuse(file, error);
+}
+
+/** Of a file that a folder lists. Bytes that are no UTF-8 are read as U+FFFD, and then there is no such file. */
+function nothingThere(file: string): FilesProblem {
+  return new FilesProblem(
+    `names ${quote(file)}, ${path.basename(file).includes('\ufffd') ? 'whose name is not UTF-8: rename it' : 'which is a link to nothing'}`,
+  );
+}
+
+function foundFile(file: string, where: string, there: BigIntStats, link?: string): FoundFile {
+  if (!there.isFile())
+    throw new FilesProblem(`names ${quote(file)}, which is neither a file nor a folder`);
+  checkName(file, where);
+  return {
+    file,
+    path: where,
+    executable: !windows && (Number(there.mode) & 0o111) !== 0,
+    size: Number(there.size),
+    modifiedNs: there.mtimeNs,
+    marks: marksOf(there, windows),
+    ...(link === undefined ? {} : { link }),
+  };
+}
+
+function foundFolder(file: string, where: string, there: BigIntStats, link?: string): BlobFolder {
+  checkName(file, where);
+  const marks = marksOf(there, windows);
+  return {
+    path: where,
+    marks: windows ? { ...marks, mode: 0o755 } : marks,
+    ...(link === undefined ? {} : { link }),
+  };
+}
+
+function checkName(file: string, where: string): void {
+  if (/[\\\0]/.test(where) || !where.isWellFormed())
+    throw new FilesProblem(
+      `names ${quote(file)}, whose name is not one that a file can have on every node`,
+    );
+}
+
+/** @throws FilesProblem when the file is not what it was when it was found. */
+export async function stillTheSame(
+  { file, size, modifiedNs }: FoundFile,
+  sizeRead: number,
+): Promise<void> {
+  const there = await statOf(file);
+  if (
+    there === undefined ||
+    sizeRead !== size ||
+    Number(there.size) !== size ||
+    there.mtimeNs !== modifiedNs
+  )
+    throw new FilesProblem(
+      `names ${quote(file)}, which changed while it was read: run again when nobody writes to it`,
+    );
+}
+
+function refuse(file: string, error: unknown): never {
+  const { code, message } = error as NodeJS.ErrnoException;
+  throw new FilesProblem(
+    `names ${quote(file)}, which may not be read: ${code === 'EACCES' || code === 'EPERM' ? 'permission denied' : message}`,
+  );
+}

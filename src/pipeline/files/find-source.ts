@@ -1,0 +1,335 @@
+/** Finds the files that `source` of a pipeline names: all that lies beside it but for what ignore files leave out. */
+import { accessSync, constants, lstatSync, readdirSync, readlinkSync, realpathSync } from 'node:fs';
+import type { Dirent } from 'node:fs';
+import path from 'node:path';
+import { performance } from 'node:perf_hooks';
+import { setImmediate } from 'node:timers/promises';
+import { marksOf } from '../../core/cell/spec/files.ts';
+import type { FileMarks } from '../../core/cell/spec/types.ts';
+import { sizeText } from '../../core/lib/size-text.ts';
+import { plainPath } from '../fields/source.ts';
+import { IgnoreRules, patternFrom, repositoryOf } from './ignore-rules.ts';
+import { SOURCE_BYTES_MAX, SOURCE_FILES_MAX } from '../limits.ts';
+import { quote } from '../text/problems.ts';
+import { heaviestFolder } from './source-weight.ts';
+
+/** A file as it was when it was found. */
+export interface LocalFile {
+  /** Absolute. */
+  readonly file: string;
+  /** Below the sources, with `/`. */
+  readonly path: string;
+  readonly size: number;
+  readonly executable: boolean;
+  readonly marks: FileMarks;
+  readonly modifiedMs: number;
+  /** When anything about it changed last, which nobody can set. */
+  readonly changedMs: number;
+  readonly inode: number;
+}
+
+export interface FoundSource {
+  /** Absolute: its paths are those of the work folder. */
+  readonly root: string;
+  readonly files: ReadonlyMap<string, LocalFile>;
+  readonly folders: ReadonlyMap<string, FileMarks>;
+  /** Where each leads, below the sources: to what comes along. */
+  readonly links: ReadonlyMap<string, string>;
+  readonly bytes: number;
+  /** What no other machine could use: sockets, pipes, links to what does not come along. */
+  readonly leftOut: readonly string[];
+  /** @param where below the sources. @returns what keeps it away, '' when nothing but the pipeline does; undefined when it comes along. */
+  readonly awayBy: (where: string) => string | undefined;
+}
+
+/** The rest of a sentence that begins with `source`. */
+export class SourceProblem extends Error {
+  readonly hint: string;
+
+  constructor(message: string, hint = '') {
+    super(message);
+    this.hint = hint;
+  }
+}
+
+const isWindows = process.platform === 'win32';
+
+/** What else this thread has to do comes after so much of looking at files. */
+const TURN_MS = 10;
+/** Past the limit files are still counted for so long: the message says what most of them are. */
+const COUNTING_MS = 1500;
+/** Named one by one in a message. */
+const NAMED_MAX = 3;
+
+/**
+ * @param patterns as written, checked. @param directory of the pipeline.
+ * @throws SourceProblem
+ */
+export async function findSource(
+  patterns: readonly string[],
+  directory: string,
+): Promise<FoundSource> {
+  const wanted = patterns.filter((pattern) => !pattern.startsWith('!')).map(plainPath);
+  const excluded = patterns
+    .filter((pattern) => pattern.startsWith('!'))
+    .map((pattern) => plainPath(pattern.slice(1)));
+  // What lies above the pipeline can come along, too: the work folder is then the highest one that is named.
+  const climbs = Math.max(0, ...wanted.map((pattern) => /^(?:\.\.\/?)*/.exec(pattern)![0].length));
+  const root = path.resolve(directory, '../'.repeat(Math.ceil(climbs / 3)));
+  const search = new Search(root, path.resolve(directory), excluded);
+  for (const pattern of wanted) await search.add(pattern);
+  return search.found();
+}
+
+class Search {
+  readonly #root: string;
+  readonly #realRoot: string;
+  readonly #directory: string;
+  /** Where the ignore files begin that hold for the sources. */
+  readonly #top: string;
+  readonly #excluded: readonly string[];
+  readonly #files = new Map<string, LocalFile>();
+  readonly #folders = new Map<string, FileMarks>();
+  readonly #links = new Map<string, string>();
+  readonly #leftOut: string[] = [];
+  readonly #unreadable: string[] = [];
+  #bytes = 0;
+  #turnEnds = performance.now() + TURN_MS;
+  #countingEnds = 0;
+
+  constructor(root: string, directory: string, excluded: readonly string[]) {
+    this.#root = root;
+    this.#realRoot = realOf(root) ?? root;
+    this.#directory = directory;
+    this.#top = repositoryOf(root);
+    this.#excluded = excluded;
+  }
+
+  async add(pattern: string): Promise<void> {
+    const place = path.resolve(this.#directory, pattern);
+    const there = lstatSync(place, { throwIfNoEntry: false });
+    const where = this.#below(place);
+    if (there?.isDirectory() === true) {
+      const rules = this.#rulesFor(where);
+      const isOut = where !== '' && rules.leavesOut(where, true) !== undefined;
+      await this.#walk(where, isOut ? rules.below(where) : rules);
+    } else if (there !== undefined) this.#take(place, there.isSymbolicLink());
+    else if (/[*?[{]/.test(pattern)) await this.#match(pattern);
+    else
+      throw new SourceProblem(
+        `names ${quote(pattern)}, and there is no such file in ${this.#directory}`,
+      );
+  }
+
+  async #match(pattern: string): Promise<void> {
+    const parts = pattern.split('/');
+    const fixed = parts
+      .slice(
+        0,
+        parts.findIndex((part) => /[*?[{]/.test(part)),
+      )
+      .join('/');
+    const start = path.resolve(this.#directory, fixed);
+    const before = this.#files.size + this.#links.size;
+    if (lstatSync(start, { throwIfNoEntry: false })?.isDirectory() === true) {
+      const where = this.#below(start);
+      const fits = patternFrom(
+        parts.slice(fixed === '' ? 0 : fixed.split('/').length).join('/'),
+        where,
+      );
+      await this.#walk(where, this.#rulesFor(where), fits);
+    }
+    if (this.#files.size + this.#links.size === before)
+      throw new SourceProblem(
+        `names ${quote(pattern)}, which fits no file in ${this.#directory} that comes along`,
+      );
+  }
+
+  /** @param place absolute. @returns it as the rules know it, '' for where they begin. */
+  #below(place: string): string {
+    return toSlashes(path.relative(this.#top, place));
+  }
+
+  /** Those that hold in the folder above. */
+  #rulesFor(where: string): IgnoreRules {
+    let rules = IgnoreRules.of(this.#top, this.#below(this.#directory), this.#excluded);
+    const parts = where === '' ? [] : where.split('/');
+    for (let depth = 0; depth < parts.length; depth++) {
+      const folder = parts.slice(0, depth).join('/');
+      rules = this.#readable(folder, () =>
+        rules.in(this.#top, folder, new Set(readdirSync(path.join(this.#top, folder)))),
+      );
+    }
+    return rules;
+  }
+
+  #readable<T>(where: string, read: () => T): T {
+    try {
+      return read();
+    } catch (error) {
+      const { code, message } = error as NodeJS.ErrnoException;
+      throw new SourceProblem(
+        `cannot read ${quote(where === '' ? '.' : where)}: ${code === 'EACCES' || code === 'EPERM' ? 'permission denied' : message}`,
+        'add it to .skeinignore if no module needs it',
+      );
+    }
+  }
+
+  /** @param fits only those files are wanted. */
+  async #walk(where: string, above: IgnoreRules, fits?: (where: string) => boolean): Promise<void> {
+    const folder = path.join(this.#top, where);
+    const entries = this.#readable(where, () => readdirSync(folder, { withFileTypes: true }));
+    const rules = this.#readable(where, () =>
+      above.in(
+        this.#top,
+        where,
+        new Set(entries.filter((entry) => entry.isFile()).map(({ name }) => name)),
+      ),
+    );
+    if (fits === undefined) this.#keepFolder(folder);
+    for (const entry of entries) {
+      if (performance.now() > this.#turnEnds) await this.#turn();
+      const inner = where === '' ? entry.name : `${where}/${entry.name}`;
+      const isFolder = entry.isDirectory();
+      if (rules.leavesOut(inner, isFolder) !== undefined) continue;
+      if (isFolder) await this.#walk(inner, rules, fits);
+      else if (fits?.(inner) !== false) this.#takeEntry(path.join(folder, entry.name), entry);
+    }
+  }
+
+  async #turn(): Promise<void> {
+    this.#checkLimits();
+    await setImmediate();
+    this.#turnEnds = performance.now() + TURN_MS;
+  }
+
+  #takeEntry(file: string, entry: Dirent): void {
+    if (entry.isFile() || entry.isSymbolicLink()) this.#take(file, entry.isSymbolicLink());
+    else this.#leftOut.push(this.#inRoot(file));
+  }
+
+  #inRoot(file: string): string {
+    return toSlashes(path.relative(this.#root, file));
+  }
+
+  #keepFolder(folder: string): void {
+    const where = this.#inRoot(folder);
+    const there = lstatSync(folder, { throwIfNoEntry: false, bigint: true });
+    if (where !== '' && there !== undefined)
+      this.#folders.set(where, { ...marksOf(there, false), ...(isWindows ? { mode: 0o755 } : {}) });
+  }
+
+  #take(file: string, isLink: boolean): void {
+    const where = this.#inRoot(file);
+    if (this.#files.has(where) || this.#links.has(where)) return;
+    if (/[\\\0]/.test(where) || where.includes('\ufffd') || !where.isWellFormed())
+      throw new SourceProblem(
+        `has ${quote(where)}, whose name is not one that a file can have on every node`,
+        'rename it, or add it to .skeinignore',
+      );
+    if (isLink) return void this.#links.set(where, file);
+    const there = lstatSync(file, { throwIfNoEntry: false, bigint: true });
+    // Gone since its folder was read.
+    if (there === undefined) return;
+    if (!there.isFile()) return void this.#leftOut.push(where);
+    try {
+      accessSync(file, constants.R_OK);
+    } catch {
+      this.#unreadable.push(where);
+    }
+    const size = Number(there.size);
+    this.#bytes += size;
+    this.#files.set(where, {
+      file,
+      path: where,
+      size,
+      executable: !isWindows && (there.mode & 0o111n) !== 0n,
+      marks: marksOf(there, isWindows),
+      modifiedMs: Number(there.mtimeNs) / 1e6,
+      changedMs: Number(there.ctimeNs) / 1e6,
+      inode: Number(there.ino),
+    });
+  }
+
+  /** @throws SourceProblem */
+  #checkLimits(atEnd = false): void {
+    if (this.#files.size <= SOURCE_FILES_MAX && this.#bytes <= SOURCE_BYTES_MAX) return;
+    if (this.#countingEnds === 0) this.#countingEnds = performance.now() + COUNTING_MS;
+    if (!atEnd && performance.now() < this.#countingEnds) return;
+    const heavy = heaviestFolder(this.#files.values());
+    throw new SourceProblem(
+      `is ${atEnd ? '' : 'more than '}${this.#files.size.toLocaleString('en')} files, ${sizeText(this.#bytes)}${heavy === '' ? '' : `: ${quote(heavy)} is most of it`}; at most ${SOURCE_FILES_MAX.toLocaleString('en')} files and ${sizeText(SOURCE_BYTES_MAX)} come along`,
+      heavy === ''
+        ? 'name the folders that modules need, or add others to .skeinignore'
+        : `add ${quote(heavy)} to .skeinignore`,
+    );
+  }
+
+  found(): FoundSource {
+    this.#checkLimits(true);
+    this.#refuse(this.#unreadable, 'may not be read: permission denied');
+    const links = this.#linksInside();
+    if (this.#files.size === 0 && links.size === 0)
+      throw new SourceProblem('names no files: all that there is stays away');
+    return {
+      root: this.#root,
+      files: this.#files,
+      folders: this.#folders,
+      links,
+      bytes: this.#bytes,
+      leftOut: this.#leftOut,
+      awayBy: (where) => this.#awayBy(where),
+    };
+  }
+
+  #refuse(names: readonly string[], why: string): void {
+    if (names.length === 0) return;
+    const more = names.length > NAMED_MAX ? ` and ${names.length - NAMED_MAX} more` : '';
+    throw new SourceProblem(
+      `has ${names.slice(0, NAMED_MAX).map(quote).join(', ')}${more}, which ${why}`,
+      'add what no module needs to .skeinignore',
+    );
+  }
+
+  #linksInside(): Map<string, string> {
+    const inside = new Map<string, string>();
+    const outside: string[] = [];
+    const comesAlong = (where: string): boolean =>
+      this.#files.has(where) || this.#folders.has(where) || this.#links.has(where);
+    for (const [where, file] of this.#links) {
+      const target = this.#inRoot(path.resolve(path.dirname(file), readlinkSync(file)));
+      const real = realOf(file);
+      const place = real === undefined ? '' : toSlashes(path.relative(this.#realRoot, real));
+      const to = [target, place].find(comesAlong);
+      if (to !== undefined && real !== undefined) inside.set(where, to);
+      else if (/^\.\.(?:\/|$)/.test(place) || path.isAbsolute(place)) outside.push(where);
+      else this.#leftOut.push(where);
+    }
+    this.#refuse(outside, 'is a link that leads out of the sources');
+    return inside;
+  }
+
+  #awayBy(where: string): string | undefined {
+    if (this.#files.has(where) || this.#links.has(where)) return undefined;
+    const parts = this.#below(path.join(this.#root, where)).split('/');
+    for (let depth = 1; depth <= parts.length; depth++) {
+      const part = parts.slice(0, depth).join('/');
+      const by = this.#rulesFor(part).leavesOut(part, depth < parts.length);
+      if (by !== undefined) return by;
+    }
+    return '';
+  }
+}
+
+/** @returns undefined for a link to nothing. */
+function realOf(file: string): string | undefined {
+  try {
+    return realpathSync(file);
+  } catch {
+    return undefined;
+  }
+}
+
+function toSlashes(place: string): string {
+  return path.sep === '/' ? place : place.split(path.sep).join('/');
+}

@@ -1,0 +1,230 @@
+/** File parameters of a run: found on this machine, put on a node, and from then on known by what they hold. */
+import { access, constants, open } from 'node:fs/promises';
+import path from 'node:path';
+import { fileNames } from '../../core/cell/spec/file-names.ts';
+import type { BlobFile, FilesRef, FileTree, Json } from '../../core/cell/spec/types.ts';
+import { isSkeinError, SkeinError } from '../../errors.ts';
+import { FilesProblem, findFiles, stillTheSame, type FoundTree } from './find-files.ts';
+import type { Pipeline } from '../model/model.ts';
+import {
+  isFileType,
+  readGivenFiles,
+  type BlobPlace,
+  type FileParamType,
+  type GivenFiles,
+} from './param-files.ts';
+import { quote } from '../text/problems.ts';
+import type { SourceProgress } from './submit-source.ts';
+
+/** How files get from where `compileRun` is called to a node. */
+export interface FileOptions {
+  /** Absent: only what was put before, as the parameters of another run say it. */
+  readonly place?: BlobPlace;
+  /** Where relative paths start; null when paths would be those of another machine. @default the working directory */
+  readonly directory?: string | null;
+  /** Told while the files beside the pipeline (`source`) are sent. */
+  readonly onSource?: (progress: SourceProgress) => void;
+}
+
+export interface WantedFiles {
+  readonly param: string;
+  readonly type: FileParamType;
+  readonly given:
+    | Exclude<GivenFiles, { from: 'paths' }>
+    | { readonly from: 'found'; readonly found: FoundTree };
+}
+
+/**
+ * Finds everything before anything is sent. @param params resolved. @param given as they came: the others are defaults.
+ * @throws SkeinError PARAM_INVALID with all that is wrong
+ */
+export async function wantedFiles(
+  pipeline: Pick<Pipeline, 'params' | 'origin'>,
+  params: Readonly<Record<string, Json>>,
+  given: Readonly<Record<string, Json>>,
+  { place, directory = process.cwd() }: FileOptions,
+): Promise<WantedFiles[]> {
+  const wanted: WantedFiles[] = [];
+  const problems: { param: string; message: string; hint: string }[] = [];
+  for (const [param, { type }] of Object.entries(pipeline.params)) {
+    const value = params[param] ?? null;
+    if (!isFileType(type) || value === null) continue;
+    const isDefault =
+      (Object.hasOwn(given, param) ? given[param] : undefined) === undefined ||
+      given[param] === null;
+    try {
+      wanted.push({
+        param,
+        type,
+        given: await located(
+          readGivenFiles(value, type)!,
+          type,
+          isDefault ? pipeline.origin.directory : directory,
+          place,
+        ),
+      });
+    } catch (error) {
+      if (!(error instanceof FilesProblem)) throw error;
+      problems.push({ param, message: `parameter ${quote(param)} ${error.message}`, hint: '' });
+    }
+  }
+  if (problems.length > 0)
+    throw new SkeinError('PARAM_INVALID', problems.map(({ message }) => message).join('\n'), {
+      problems,
+    });
+  return wanted;
+}
+
+async function located(
+  given: GivenFiles,
+  type: FileParamType,
+  directory: string | null,
+  place: BlobPlace | undefined,
+): Promise<WantedFiles['given']> {
+  if (given.from === 'ref') return given;
+  if (place === undefined) throw new FilesProblem('is files, and nothing here puts them on a node');
+  if (given.from === 'blob') return given;
+  if (directory === null)
+    throw new FilesProblem(
+      `names ${quote(given.paths[0] ?? '')}, and the files of whoever sends this are not here: put them (POST /api/v1/blobs), and give {"cid": CID, "name": NAME}`,
+    );
+  const found = await findFiles(given.paths, directory, type);
+  for (const { file, size } of found.files) {
+    await access(file, constants.R_OK).catch(() => refuseUnreadable(file));
+    if (size === 0 && (await hasBytes(file)))
+      throw new FilesProblem(
+        `names ${quote(file)}, which says that it is empty and is not: put what it gives with \`skein blob put -\` and give blob:CID`,
+      );
+  }
+  return { from: 'found', found };
+}
+
+/** What is made up as it is read, as in `/proc`, has no size. */
+async function hasBytes(file: string): Promise<boolean> {
+  const handle = await open(file);
+  try {
+    return (await handle.read(new Uint8Array(1), 0, 1)).bytesRead > 0;
+  } finally {
+    await handle.close();
+  }
+}
+
+function refuseUnreadable(file: string): never {
+  throw new FilesProblem(`names ${quote(file)}, which may not be read: permission denied`);
+}
+
+/** Puts them. @returns the values of their parameters. @throws SkeinError PARAM_INVALID, and what `place` throws, with the parameter in front */
+export async function putFiles(
+  wanted: readonly WantedFiles[],
+  place: BlobPlace | undefined,
+): Promise<Record<string, Json>> {
+  const values: Record<string, Json> = {};
+  for (const each of wanted) {
+    try {
+      values[each.param] = { ...(await refOf(each, place)) };
+    } catch (error) {
+      if (error instanceof FilesProblem)
+        throw new SkeinError('PARAM_INVALID', `parameter ${quote(each.param)} ${error.message}`, {
+          param: each.param,
+        });
+      if (isSkeinError(error) && error.code.startsWith('BLOB_'))
+        throw new SkeinError(
+          error.code,
+          `parameter ${quote(each.param)}: ${error.message}`,
+          { ...error.data, param: each.param },
+          { cause: error },
+        );
+      throw error;
+    }
+  }
+  return values;
+}
+
+/** What the files of one of them are called, as a list has them; undefined where nobody here can tell. */
+export async function namesOfFiles(
+  { given }: WantedFiles,
+  place: BlobPlace | undefined,
+): Promise<string | undefined> {
+  if (given.from === 'found') {
+    const paths = given.found.files.map(({ path: where }) => where);
+    return fileNames(paths.toSorted((a, b) => (a < b ? -1 : 1)));
+  }
+  if (given.from === 'ref' && given.ref.kind !== 'tree') return fileNames([given.ref.name]);
+  const { cid } = given.from === 'ref' ? given.ref : given;
+  // Names are for people: without them the items have numbers.
+  const files = await place?.files(cid).catch(() => undefined);
+  return files && fileNames(files.map(({ path: where }) => where));
+}
+
+async function refOf(
+  { param, type, given }: WantedFiles,
+  place: BlobPlace | undefined,
+): Promise<FilesRef> {
+  if (given.from === 'ref') return given.ref;
+  if (place === undefined) throw new FilesProblem('is files, and nothing here puts them on a node');
+  if (given.from === 'found') return refOfFound(given.found, type, place);
+  const { cid, size } = await place.fetch(given.cid);
+  if (type === 'files') return treeRef(await place.files(cid), { cid, size });
+  return {
+    kind: given.executable ? 'program' : 'file',
+    cid,
+    name: given.name === '' ? param : given.name,
+    size,
+    count: 1,
+  };
+}
+
+async function refOfFound(
+  { files: found, folders }: FoundTree,
+  type: FileParamType,
+  place: BlobPlace,
+): Promise<FilesRef> {
+  const unique = [...new Set(found.map(({ file }) => file))];
+  const named = await place.putFiles(unique);
+  const blobOf = new Map(unique.map((file, at) => [file, named[at]!]));
+  const files: BlobFile[] = [];
+  for (const one of found) {
+    const { path: where, executable, marks, link } = one;
+    const { cid, size } = blobOf.get(one.file)!;
+    await stillTheSame(one, size);
+    files.push({
+      path: where,
+      cid,
+      size,
+      executable,
+      marks,
+      ...(link === undefined ? {} : { link }),
+    });
+  }
+  const [first] = files;
+  if (type === 'file' && first !== undefined)
+    return {
+      kind: first.executable ? 'program' : 'file',
+      cid: first.cid,
+      name: path.posix.basename(first.path),
+      size: first.size,
+      count: 1,
+      marks: first.marks!,
+    };
+  return putTree({ files, folders }, place);
+}
+
+/** Files that are there already, in one list. */
+export async function putTree(tree: FileTree, place: BlobPlace): Promise<FilesRef> {
+  const ref = treeRef(tree.files, await place.putTree(tree.files));
+  const details = await place.putDetails?.(tree);
+  return details === undefined ? ref : { ...ref, details };
+}
+
+function treeRef(
+  files: readonly BlobFile[],
+  { cid }: { readonly cid: FilesRef['cid']; readonly size: number },
+): FilesRef {
+  return {
+    kind: 'tree',
+    cid,
+    name: '',
+    size: files.reduce((sum, { size }) => sum + size, 0),
+    count: files.length,
+  };
+}

@@ -1,0 +1,105 @@
+/** The files beside a pipeline, from where it lies to a node: found before anything is sent, and put there once. */
+import type { Json } from '../../core/cell/spec/types.ts';
+import { sourceParam } from '../../core/cell/spec/source.ts';
+import { isSkeinError, SkeinError } from '../../errors.ts';
+import { findSource, SourceProblem, type FoundSource, type LocalFile } from './find-source.ts';
+import { SOURCE_FOLDERS_MAX } from '../limits.ts';
+import type { Pipeline } from '../model/model.ts';
+import type { BlobPlace, NamedBlob } from './param-files.ts';
+import { Problems, quote } from '../text/problems.ts';
+import { isIn, sourceTree } from './source-tree.ts';
+import { putTree } from './submit-files.ts';
+
+/** How far the files beside a pipeline are. */
+export interface SourceProgress {
+  readonly files: number;
+  readonly bytes: number;
+  /** Of these files: looked at, and sent if need be. */
+  readonly done: number;
+  /** Sockets and the like, which stay here. */
+  readonly leftOut: readonly string[];
+}
+
+/** @returns undefined when nothing comes along. @throws SkeinError PIPELINE_INVALID */
+export async function foundSource(pipeline: Pipeline): Promise<FoundSource | undefined> {
+  const { source, origin, modules, generate } = pipeline;
+  const isTaken = generate !== undefined || modules.some((module) => module.source !== null);
+  if (source.length === 0 || !isTaken) return undefined;
+  try {
+    return await findSource(source, origin.directory ?? '.');
+  } catch (error) {
+    if (error instanceof SourceProblem) return refuse(pipeline, error.message, error.hint);
+    throw error;
+  }
+}
+
+function refuse({ origin }: Pipeline, message: string, hint = ''): never {
+  const problems = new Problems(origin.file, origin.text);
+  problems.add(origin.sourceSpan, `\`source\` ${message}`, { hint });
+  problems.throwIfAny();
+  throw new Error(message);
+}
+
+/**
+ * @param pipeline expanded. @returns a parameter for each folder that modules take.
+ * @throws SkeinError PIPELINE_INVALID; what `place` throws
+ */
+export async function putSource(
+  pipeline: Pipeline,
+  found: FoundSource | undefined,
+  place: BlobPlace | undefined,
+  told: (progress: SourceProgress) => void = () => undefined,
+): Promise<Record<string, Json>> {
+  const folders = new Set(
+    pipeline.modules.map(({ source }) => source).filter((each) => each !== null),
+  );
+  if (found === undefined || folders.size === 0) return {};
+  if (place === undefined)
+    return refuse(pipeline, 'names files, and nothing here puts them on a node');
+  if (folders.size > SOURCE_FOLDERS_MAX)
+    return refuse(
+      pipeline,
+      `is taken by modules in ${folders.size} different folders, at most ${SOURCE_FOLDERS_MAX} are allowed`,
+    );
+  // Links may lead out of the folder that a module takes.
+  const wanted = [...found.files.values()].filter(
+    ({ path }) => found.links.size > 0 || [...folders].some((folder) => isIn(path, folder)),
+  );
+  const bytes = wanted.reduce((sum, { size }) => sum + size, 0);
+  const { leftOut } = found;
+  const tell = (done: number): void => told({ files: wanted.length, bytes, done, leftOut });
+  try {
+    const named = await putAll(found.root, wanted, place, tell);
+    const params: Record<string, Json> = {};
+    for (const folder of folders) {
+      const tree = sourceTree(folder, found, named);
+      if (tree.files.length === 0)
+        refuse(pipeline, `has no files in ${quote(folder)}, which modules take`);
+      params[sourceParam(folder)] = { ...(await putTree(tree, place)) };
+    }
+    return params;
+  } catch (error) {
+    if (!isSkeinError(error) || !error.code.startsWith('BLOB_')) throw error;
+    throw new SkeinError(error.code, `\`source\`: ${error.message}`, error.data, { cause: error });
+  }
+}
+
+async function putAll(
+  root: string,
+  wanted: readonly LocalFile[],
+  place: BlobPlace,
+  tell: (done: number) => void,
+): Promise<ReadonlyMap<string, NamedBlob>> {
+  tell(0);
+  const named =
+    place.putKnown === undefined
+      ? await place.putFiles(wanted.map(({ file }) => file))
+      : await place.putKnown(root, wanted, tell);
+  tell(wanted.length);
+  return new Map(
+    wanted.flatMap((file, at) => {
+      const blob = named[at];
+      return blob === undefined ? [] : [[file.path, blob] as const];
+    }),
+  );
+}

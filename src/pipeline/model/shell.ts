@@ -1,0 +1,84 @@
+/** Reads `shell` and `working-directory`: of a module, and for all of them in `defaults`. */
+import { Fields } from '../text/map-reader.ts';
+import { runKeys } from './keys.ts';
+import { PATTERN_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
+import type { RunAction } from './model.ts';
+import { didYouMean, type Problems } from '../text/problems.ts';
+import { interpreterOf, shells } from '../compile/shebang.ts';
+import { suggest } from '../text/suggest.ts';
+
+export type RunSettings = Pick<RunAction, 'shell' | 'folder'>;
+
+/** The words of GitHub Actions, with what they execute. The usual shell needs no file of its own. */
+const named: Readonly<Record<string, string | undefined>> = {
+  bash: undefined,
+  sh: 'sh -e {0}',
+  python: 'python3 {0}',
+  pwsh: `pwsh -command ". '{0}'"`,
+};
+const FORM =
+  'bash, sh, python, pwsh, or a command with {0} where the file stands, as `perl -w {0}`';
+
+/** `defaults: { run: { shell: …, working-directory: … } }` */
+export function checkDefaults(fields: Fields, problems: Problems): RunSettings {
+  const map = fields.map('defaults');
+  if (map === undefined) return {};
+  const defaults = new Fields(map, '`defaults`', { known: ['run'] }, problems);
+  const run = defaults.map('run');
+  return run === undefined
+    ? {}
+    : checkRunSettings(new Fields(run, '`defaults`: `run`', { known: runKeys }, problems));
+}
+
+export function checkRunSettings(fields: Fields): RunSettings {
+  const shell = readShell(fields);
+  const folder = readFolder(fields);
+  return {
+    ...(shell === undefined ? {} : { shell }),
+    ...(folder === undefined ? {} : { folder }),
+  };
+}
+
+/** @returns '' for the usual shell. */
+function readShell(fields: Fields): string | undefined {
+  const node = fields.get('shell');
+  const text = fields.text('shell')?.trim();
+  if (node === undefined || text === undefined) return undefined;
+  if (Object.hasOwn(named, text)) return named[text] ?? '';
+  if (/^[\w./+-]+$/.test(text) && !/^(?:cmd|powershell)$/.test(text)) {
+    const meant = suggest(text, Object.keys(named));
+    return meant === undefined || /^(?:z|k|da|fi)sh$/.test(text)
+      ? `${text} {0}`
+      : fields.wrong(node, 'shell', 'is no shell that is known', {
+          allowed: FORM,
+          hint: didYouMean(meant),
+        });
+  }
+  return /^[^\p{Cc}]*\{0\}[^\p{Cc}]*$/u.test(text) && !text.includes('${{')
+    ? text
+    : fields.wrong(node, 'shell', 'is no shell that is known', { allowed: FORM });
+}
+
+function readFolder(fields: Fields): string | undefined {
+  const key = 'working-directory';
+  const node = fields.get(key);
+  const text = fields.text(key);
+  if (node === undefined || text === undefined) return undefined;
+  if (
+    text.trim() === '' ||
+    text.length > PATTERN_LENGTH_MAX ||
+    /[\p{Cc}]/u.test(text) ||
+    !text.isWellFormed()
+  )
+    return fields.wrong(node, key, 'is no folder', {
+      allowed: `a path of at most ${PATTERN_LENGTH_MAX} characters, relative to the work folder`,
+    });
+  return text;
+}
+
+/** @returns the name of the program that reads a command, undefined for one that reads variables as the shell does. */
+export function programOf({ command, shell }: RunAction): string | undefined {
+  if (shell === undefined) return interpreterOf(command);
+  const name = shell.split(/\s/)[0]!.replace(/^.*\//, '');
+  return shells.has(name) ? undefined : name;
+}

@@ -1,0 +1,282 @@
+/**
+ * A pipeline that is used once for each item of a list: its modules are put in so many times, as `deploy (eu)/push`. How many
+ * there are has to be known when the run is submitted.
+ */
+import { valueName } from '../../core/cell/spec/item-names.ts';
+import { clip } from '../../core/cell/state/mutate.ts';
+import type { Json } from '../../core/cell/spec/types.ts';
+import { rawNumber, type Noted } from '../../core/lib/written.ts';
+import { isSkeinError } from '../../errors.ts';
+import { faultOf, type PartDraft } from '../fields/uses.ts';
+import { hasExpression } from '../expressions/syntax.ts';
+import { evaluateEnv } from '../expressions/expressions.ts';
+import { NAME_LENGTH_MAX, PIPELINE_MODULES_MAX } from '../limits.ts';
+import { combinations, sourceOfParams, type GivenParams } from '../compile/lists.ts';
+import type { Pipeline, PipelineForeach, PipelineModule } from '../model/model.ts';
+import { isFileType } from '../files/param-files.ts';
+import { resolveParams } from '../model/params.ts';
+import { quote, type Problems, type Span } from '../text/problems.ts';
+import {
+  asTemplate,
+  literal,
+  namesOf,
+  renamed,
+  renamedTemplate,
+  type Rename,
+} from '../expressions/renaming.ts';
+import { readsAny, standInsFor } from '../compile/placeholders.ts';
+import { chargePipeline, PipelineTooLarge } from '../work-limit.ts';
+
+export interface UsedPart extends PartDraft {
+  readonly span: Span;
+}
+
+/** What is known of the parameters of a pipeline when its parts are put in. */
+export interface KnownParams extends GivenParams {
+  /** Parameters whose value a module leaves, so that only the run tells it. */
+  readonly left: Readonly<Record<string, Json>>;
+  /** The run is not submitted yet: what cannot be made of defaults is told later. */
+  readonly isOnlySeen: boolean;
+}
+
+export interface PartCopy extends UsedPart {
+  /** The name of the module that stands for it and all its copies. */
+  readonly of: string;
+  /** The same with that of the item. */
+  readonly name: string;
+  readonly condition: string | null;
+}
+
+const ITEM_NAME_MAX = 60;
+/** Room for the number that tells those apart that begin alike. */
+const ITEM_NAME_MIN = 12;
+
+/** Before a run is submitted: defaults, and something in place of what has none. */
+export function seenParams(pipeline: Pick<Pipeline, 'name' | 'params' | 'generate'>): KnownParams {
+  const standIns = standInsFor({ params: pipeline.params }, {});
+  return { params: resolveParams(pipeline, standIns), standIns, left: {}, isOnlySeen: true };
+}
+
+/** Whether parameters say which modules a pipeline with this one has. */
+export function dependsOnParams({ foreach }: PipelineModule, { pipeline }: PartDraft): boolean {
+  const type = foreach?.source.type;
+  return type === 'expression' || type === 'matrix' || pipeline.settle !== undefined;
+}
+
+/** The cost of one copy, or of one module or parameter in it, without its text. */
+export const STEPS_PER_COPY = 100;
+
+export function chargeParts(steps: number): void {
+  chargePipeline(steps, 'expanding its reusable pipelines');
+}
+
+/** Adds up the modules of a pipeline as the copies are chosen, before any of their modules is created. */
+export class ModuleCount {
+  #count = 0;
+
+  /** @throws PipelineTooLarge */
+  add(modules: number): void {
+    this.#count += modules;
+    if (this.#count > PIPELINE_MODULES_MAX)
+      throw new PipelineTooLarge(
+        `with its reusable pipelines the pipeline would have at least ${this.#count} modules; the limit is ${PIPELINE_MODULES_MAX}`,
+      );
+  }
+}
+
+/** One, or one for each item. Adds a problem where the items are not known. */
+export function copiesOf(
+  module: PipelineModule,
+  part: UsedPart,
+  whole: Pipeline,
+  known: KnownParams,
+  count: ModuleCount,
+  problems: Problems,
+): readonly PartCopy[] {
+  const { name, condition, foreach } = module;
+  // Copies that get the same values share one expansion.
+  const expansions = new Map<string, Pipeline>();
+  const settled = (copy: PartCopy): PartCopy => {
+    chargeParts(STEPS_PER_COPY * (1 + Object.keys(part.pipeline.params).length));
+    const own = withOwnParams(copy, known, expansions, problems);
+    count.add(own.pipeline.modules.length);
+    return own;
+  };
+  if (foreach === null) return [settled({ ...part, of: name, name, condition })];
+  const items = itemsOf(name, foreach, part, whole, known, problems);
+  const names = namesOfCopies(name, part.pipeline, items);
+  return items.map((item, index) => {
+    const rename = itemAsValue(item, index);
+    const given = Array.from(part.given, ([param, { value, span }]) => {
+      const text = settledText(renamedTemplate(value, rename));
+      const fault = text === value ? undefined : faultOf(param, part.pipeline.params[param]!, text);
+      if (fault !== undefined)
+        problems.add(span, `module ${quote(names[index]!)}: \`with\`: ${fault}`);
+      return [param, { value: text, span }] as const;
+    });
+    return settled({
+      ...part,
+      of: name,
+      name: names[index]!,
+      condition: condition === null ? null : renamed(condition, rename),
+      given: new Map(given),
+    });
+  });
+}
+
+function itemsOf(
+  module: string,
+  { source, isMatrix = false }: PipelineForeach,
+  { file, span }: UsedPart,
+  { params }: Pipeline,
+  known: KnownParams,
+  problems: Problems,
+): readonly Noted[] {
+  const refuse = (why: string): readonly Noted[] => {
+    problems.add(
+      span,
+      `module ${quote(module)}: ${quote(file)} cannot be used once for each ${why}`,
+      {
+        hint: 'its modules are put in when the run is submitted: make the list of parameters, or write `foreach` to the modules in that file',
+      },
+    );
+    return [];
+  };
+  if (source.type === 'need') return refuse('item of a list that a module leaves');
+  const texts =
+    source.type === 'expression'
+      ? [source.text]
+      : source.type === 'matrix'
+        ? [
+            ...source.matrix.dimensions.map(([, list]) => list),
+            source.matrix.include,
+            source.matrix.exclude,
+          ].filter((list) => typeof list === 'string')
+        : [];
+  if (texts.some((text) => readsAny(text, known.left)))
+    return refuse('item of a list that a module leaves');
+  try {
+    const list =
+      source.type === 'matrix'
+        ? { type: 'list' as const, ...combinations(module, source.matrix, known) }
+        : source.type === 'expression'
+          ? isMatrix
+            ? { type: 'list' as const, ...combinations(module, source.text, known) }
+            : sourceOfParams(module, source.text, params, known)
+          : source;
+    if (list.type !== 'list') return refuse('file');
+    return list.values.map((value, at) => ({ value, written: list.written?.[at] ?? value }));
+  } catch (error) {
+    // The defaults need not be a list: what is given counts.
+    if (!isSkeinError(error) || !known.isOnlySeen) throw error;
+    return [{ value: null }];
+  }
+}
+
+/** Names are read by people and typed into commands: no two are the same, and none is longer than those of modules may be. */
+function namesOfCopies(
+  module: string,
+  { modules }: Pipeline,
+  items: readonly Noted[],
+): readonly string[] {
+  const inner = modules.reduce((longest, { name }) => Math.max(longest, name.length), 0);
+  const room = NAME_LENGTH_MAX - `${module} ()/`.length - inner;
+  const lengthMax = Math.min(ITEM_NAME_MAX, Math.max(ITEM_NAME_MIN, room));
+  const used = new Set<string>();
+  return items.map(({ value, written = value }, index) => {
+    const plain = valueName(written, ITEM_NAME_MAX).replaceAll(/[`()]/g, '');
+    const called = clip(plain.trim(), lengthMax).trim() || `#${index}`;
+    let name = called;
+    for (let at = index; used.has(name); at++) {
+      const number = ` #${at}`;
+      name = `${clip(called, lengthMax - number.length)}${number}`;
+    }
+    used.add(name);
+    return `${module} (${name})`;
+  });
+}
+
+/** `item` and its fields, as `expressions.ts` has them, with their values in their place. */
+function itemAsValue({ value, written = value }: Noted, index: number): Rename {
+  const own = typeof value === 'object' && value !== null ? Object.keys(value) : [];
+  const fields = new Map<string, Noted>([
+    ['index', { value: index }],
+    ['value', { value, written }],
+    ...own.map((key): [string, Noted] => [
+      key,
+      {
+        value: (value as Readonly<Record<string, Json>>)[key]!,
+        written: (written as Readonly<Record<string, Json>>)[key]!,
+      },
+    ]),
+  ]);
+  return (context, [field, ...rest]) => {
+    if (context !== 'item') return undefined;
+    if (field === undefined) return { text: valueText({ value, written }, false), parts: 0 };
+    const found = fields.get(field) ?? { value: null };
+    return { text: valueText(found, rest.length > 0), parts: 1 };
+  };
+}
+
+/** @param isRead fields of it follow. */
+function valueText({ value, written = value }: Noted, isRead: boolean): string {
+  if (typeof value === 'string' && typeof written === 'string' && !isRead) return literal(value);
+  const isPlain = typeof value !== 'object' && value === written;
+  if (isPlain && !isRead) return literal(value);
+  return value === null && !isRead
+    ? 'null'
+    : `fromJSON(${literal(JSON.stringify(jsonOf(value, written)))})`;
+}
+
+function jsonOf(value: Json, written: Json): unknown {
+  if (typeof value === 'number') return typeof written === 'string' ? rawNumber(written) : value;
+  if (typeof value !== 'object' || value === null) return value;
+  const texts = written as Readonly<Record<string, Json>>;
+  const entries = Object.entries(value).map(
+    ([key, each]) => [key, jsonOf(each, texts[key]!)] as const,
+  );
+  return Array.isArray(value) ? entries.map(([, each]) => each) : Object.fromEntries(entries);
+}
+
+/** Without expressions where they read nothing. */
+function settledText(template: string): string {
+  if (!hasExpression(template) || namesOf(template).length > 0) return template;
+  return asTemplate(evaluateEnv({ text: template }, { params: {}, needs: {} })['text']!);
+}
+
+/** The pipeline that is used, where its own modules depend on what it is given. */
+function withOwnParams(
+  copy: PartCopy,
+  known: KnownParams,
+  expansions: Map<string, Pipeline>,
+  problems: Problems,
+): PartCopy {
+  const { pipeline, given, span, name } = copy;
+  if (pipeline.settle === undefined) return copy;
+  const values: Record<string, Json> = {};
+  const standIns: Record<string, Json> = {};
+  const left: Record<string, Json> = {};
+  const open = standInsFor({ params: pipeline.params }, {});
+  for (const [param, { value }] of given) {
+    if (isFileType(pipeline.params[param]!.type)) continue;
+    const names = namesOf(value);
+    const isLeft = names.some(
+      ({ context, path: [first = ''] }) => context !== 'params' || Object.hasOwn(known.left, first),
+    );
+    const isOpen = names.some(({ path: [first = ''] }) => Object.hasOwn(known.standIns, first));
+    if (isLeft) left[param] = null;
+    else if (isOpen) standIns[param] = null;
+    else values[param] = evaluateEnv({ value }, { params: known.params, needs: {} })['value']!;
+  }
+  try {
+    const params = resolveParams(pipeline, { ...open, ...values });
+    const key = JSON.stringify([params, standIns, left]);
+    const expanded = expansions.get(key) ?? pipeline.settle({ ...known, params, standIns, left });
+    expansions.set(key, expanded);
+    return { ...copy, pipeline: expanded };
+  } catch (error) {
+    if (!isSkeinError(error)) throw error;
+    if (!known.isOnlySeen) problems.add(span, `module ${quote(name)}: ${error.message}`);
+    return copy;
+  }
+}

@@ -1,0 +1,78 @@
+/**
+ * Counts the modules that a pipeline would have with all its reusable pipelines, before any of them is checked or expanded. The
+ * count is a lower bound: lists that depend on parameters are counted when their values are known (`copies.ts`).
+ */
+import path from 'node:path';
+import type { InputNode } from '../text/input.ts';
+import { PIPELINE_MODULES_MAX } from '../limits.ts';
+import { entryOf, modulesIn, partUsedBy } from './load.ts';
+import { quote, type Problems } from '../text/problems.ts';
+
+/**
+ * @param read parses the file at an absolute path.
+ * @throws SkeinError PIPELINE_INVALID
+ */
+export async function checkModuleCount(
+  root: InputNode | undefined,
+  directory: string | null,
+  read: (file: string) => Promise<InputNode | undefined>,
+  problems: Problems,
+): Promise<void> {
+  if (directory === null) return;
+  const counts = new Map<string, number>();
+  const countFile = async (file: string): Promise<number> => {
+    if (counts.has(file)) return counts.get(file)!;
+    // A file that uses itself finds this entry. The cycle is reported when the files are loaded.
+    counts.set(file, 1);
+    let count = 0;
+    for (const module of modulesOf(await read(file)))
+      count += await countModule(module, path.dirname(file));
+    counts.set(file, count);
+    return count;
+  };
+  const countModule = async (module: InputNode, from: string): Promise<number> => {
+    const use = partUsedBy(module);
+    const copies = use === undefined ? 0 : copiesOf(module);
+    return copies > 0 ? copies * (await countFile(path.resolve(from, use!.text))) : 1;
+  };
+  let total = 0;
+  for (const module of modulesOf(root)) {
+    const use = partUsedBy(module);
+    total += use === undefined ? 1 : await countModule(module, directory);
+    if (use === undefined || total <= PIPELINE_MODULES_MAX) continue;
+    problems.add(
+      use.span,
+      `with ${quote(use.text)} and the reusable pipelines that it uses, the pipeline would have at least ${Math.min(total, Number.MAX_SAFE_INTEGER)} modules`,
+      {
+        allowed: `at most ${PIPELINE_MODULES_MAX}`,
+        hint: 'nest fewer pipelines, or split the work into several runs',
+      },
+    );
+    problems.throwIfAny();
+  }
+}
+
+function modulesOf(root: InputNode | undefined): readonly InputNode[] {
+  return root?.kind === 'map' ? modulesIn(root) : [];
+}
+
+/** Returns 0 unless the file itself says how many copies there are. */
+function copiesOf(module: InputNode): number {
+  const foreach = fieldOf(module, 'foreach');
+  if (foreach !== undefined) return lengthOf(foreach);
+  const matrix = fieldOf(fieldOf(module, 'strategy'), 'matrix');
+  if (matrix === undefined) return 1;
+  if (matrix.kind !== 'map' || fieldOf(matrix, 'exclude') !== undefined) return 0;
+  const dimensions = matrix.entries.filter(({ key }) => key !== 'include');
+  return dimensions.length === 0
+    ? lengthOf(fieldOf(matrix, 'include'))
+    : dimensions.reduce((product, { value }) => product * lengthOf(value), 1);
+}
+
+function fieldOf(node: InputNode | undefined, key: string): InputNode | undefined {
+  return node?.kind === 'map' ? entryOf(node, key) : undefined;
+}
+
+function lengthOf(node: InputNode | undefined): number {
+  return node?.kind === 'list' ? node.items.length : 0;
+}

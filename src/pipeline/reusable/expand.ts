@@ -1,0 +1,550 @@
+/**
+ * Puts the modules of other pipelines where a module named them with `uses: ./other.yaml`. `compile` of a part that is `build`
+ * becomes `build/compile`; what the part reads of its parameters is replaced with what was given for them, so that nodes see
+ * modules like all others.
+ */
+import path from 'node:path';
+import { NEEDS_PER_RUN_MAX } from '../../core/cell/spec/limits.ts';
+import { ordinaryRun } from '../../core/cell/spec/policy.ts';
+import { isAsWritten } from '../../core/lib/written.ts';
+import { isSkeinError } from '../../errors.ts';
+import { isOneName } from '../fields/outputs.ts';
+import type { Matrix, MatrixList } from '../../core/lib/matrix.ts';
+import { expressionSource } from '../fields/foreach.ts';
+import { ExpressionProblem, hasExpression } from '../expressions/syntax.ts';
+import type {
+  ParamSpec,
+  Pipeline,
+  PipelineForeach,
+  PipelineInput,
+  PipelineModule,
+  RunAction,
+} from '../model/model.ts';
+import { renamedNode } from '../compile/item-requires.ts';
+import { NAME_LENGTH_MAX } from '../limits.ts';
+import { isFileType } from '../files/param-files.ts';
+import { NOWHERE, Problems, quote } from '../text/problems.ts';
+import { rewrittenModule } from './rewrite-module.ts';
+import { conditionInPart } from './conditions.ts';
+import {
+  chargeParts,
+  copiesOf,
+  ModuleCount,
+  STEPS_PER_COPY,
+  dependsOnParams,
+  seenParams,
+  type KnownParams,
+  type PartCopy,
+  type UsedPart,
+} from './copies.ts';
+import { amongCopies, beforeOf, lastOf, listOfValues, resultOf, withoutItems } from './results.ts';
+import {
+  asExpression,
+  literal,
+  namesIn,
+  namesOf,
+  renamed,
+  renamedTemplate,
+  type Name,
+  type Rename,
+} from '../expressions/renaming.ts';
+import { PipelineTooLarge } from '../work-limit.ts';
+
+/** The package reads no more, and some text may stand around it. */
+const EXPRESSION_LENGTH_MAX = 18_000;
+
+/** What stands for a parameter of a part. */
+type Bound =
+  /** An expression. */
+  | { readonly type: 'value'; readonly text: string }
+  /** A file parameter of the whole. */
+  | { readonly type: 'param'; readonly param: string }
+  /** Files that a module left, or several: the copies of one part. */
+  | { readonly type: 'output'; readonly from: readonly FilesFrom[] };
+
+interface FilesFrom {
+  readonly module: string;
+  readonly output: string;
+}
+
+/** @param parts by the name of the module that stands for each. Adds a problem for what cannot be put together. */
+export function putParts(
+  pipeline: Pipeline,
+  parts: ReadonlyMap<string, UsedPart>,
+  problems: Problems,
+): Pipeline {
+  if (parts.size === 0) return pipeline;
+  const { file, text } = pipeline.origin;
+  const isOpen = pipeline.modules.some((module) => {
+    const part = parts.get(module.name);
+    return part !== undefined && dependsOnParams(module, part);
+  });
+  const whole = assemble(pipeline, parts, seenParams(pipeline), problems);
+  if (!isOpen) return whole;
+  const settle = (known: KnownParams): Pipeline => {
+    const found = new Problems(file, text);
+    const settled = assemble(pipeline, parts, known, found);
+    found.throwIfAny();
+    return settled;
+  };
+  return { ...whole, settle };
+}
+
+/** Values of `with` are written into expressions, which can make them too long, too deep or too expensive to evaluate. */
+function assemble(
+  pipeline: Pipeline,
+  parts: ReadonlyMap<string, UsedPart>,
+  known: KnownParams,
+  problems: Problems,
+): Pipeline {
+  try {
+    return new Assembly(pipeline, parts, known, problems).whole();
+  } catch (error) {
+    if (!(error instanceof ExpressionProblem) && !isSkeinError(error, 'MODULE_SPAWN')) throw error;
+    const reason = error.message.replace(/^env \w+: /, '');
+    problems.add(
+      NOWHERE,
+      `the values of \`with\` cannot be passed to the reusable pipelines: ${reason}`,
+    );
+    return pipeline;
+  }
+}
+
+class Assembly {
+  readonly #pipeline: Pipeline;
+  /** By the name of the module that stands for them: one, or one for each item of its list. */
+  readonly #parts: ReadonlyMap<string, readonly PartCopy[]>;
+  readonly #problems: Problems;
+  /** With the file parameters that parts have for themselves. */
+  readonly #params: Record<string, ParamSpec>;
+  readonly #bound = new Map<string, ReadonlyMap<string, Bound>>();
+  readonly #ends = new Map<string, readonly string[]>();
+  #needsCount = 0;
+
+  constructor(
+    pipeline: Pipeline,
+    parts: ReadonlyMap<string, UsedPart>,
+    known: KnownParams,
+    problems: Problems,
+  ) {
+    this.#pipeline = pipeline;
+    const count = new ModuleCount();
+    count.add(pipeline.modules.length - parts.size);
+    this.#parts = new Map(
+      pipeline.modules.flatMap((module) => {
+        const part = parts.get(module.name);
+        return part === undefined
+          ? []
+          : [[module.name, copiesOf(module, part, pipeline, known, count, problems)] as const];
+      }),
+    );
+    this.#problems = problems;
+    this.#params = { ...pipeline.params };
+  }
+
+  whole(): Pipeline {
+    const { modules, env, outputs, origin } = this.#pipeline;
+    const spans = new Map(origin.actionSpans);
+    const all = modules.flatMap((module) => {
+      const copies = this.#parts.get(module.name);
+      // Variables of a pipeline are not those of its parts, as in GitHub Actions.
+      if (copies === undefined)
+        return [this.#ownModule({ ...module, env: { ...env, ...module.env } })];
+      if (copies.length === 0) return [this.#ownModule(withoutItems(module))];
+      const put = copies.flatMap((part, at) => {
+        const user = amongCopies(module, copies, at);
+        return part.pipeline.modules.map((inner) => this.#partModule(user, part, inner));
+      });
+      for (const { name } of put) spans.set(name, copies[0]!.span);
+      this.#checkLength(copies[0]!, put);
+      return put;
+    });
+    return {
+      ...this.#pipeline,
+      params: this.#params,
+      env: {},
+      modules: all,
+      outputs: Object.fromEntries(
+        Object.entries(outputs).map(([name, value]) => [
+          name,
+          renamedTemplate(value, this.#outside),
+        ]),
+      ),
+      origin: { ...origin, actionSpans: spans },
+    };
+  }
+
+  #checkLength({ of, file, span }: PartCopy, modules: readonly PipelineModule[]): void {
+    const long = modules.find(({ name }) => name.length > NAME_LENGTH_MAX);
+    if (long !== undefined)
+      this.#problems.add(
+        span,
+        `module ${quote(of)}: with the modules of ${quote(file)} a name has ${long.name.length} characters: ${quote(`…${long.name.slice(-40)}`)}`,
+        { allowed: `at most ${NAME_LENGTH_MAX}`, hint: 'give the modules shorter names' },
+      );
+  }
+
+  #ownModule(module: PipelineModule): PipelineModule {
+    const inputs = module.files.inputs.flatMap((input) =>
+      'param' in input ? [input] : inputsFrom(input.variable, this.#filesOf(input)),
+    );
+    // Of a part that is there for no item there are no files.
+    const absent = module.files.inputs.filter(
+      ({ variable }) => !inputs.some((input) => input.variable === variable),
+    );
+    const rewritten = rewrittenModule(module, this.#outside);
+    return this.#withNeeds(
+      {
+        ...rewritten,
+        env: {
+          ...rewritten.env,
+          ...Object.fromEntries(absent.map(({ variable }) => [variable, ''])),
+        },
+        after: module.after.flatMap((each) => this.#endsOf(each)),
+        files: { ...module.files, inputs },
+        foreach: this.#foreachOf(module),
+      },
+      module.needs.flatMap((need) => this.#endsOf(need)),
+    );
+  }
+
+  #partModule(user: PipelineModule, part: PartCopy, inner: PipelineModule): PipelineModule {
+    const { description } = user;
+    const { pipeline, name, condition } = part;
+    const rename = this.#insideOf(part);
+    const { priority } = pipeline.policy;
+    const inputs = inner.files.inputs.flatMap((input) => this.#inputsOf(part, input));
+    const within = inner.needs.map((need) => `${name}/${need}`);
+    const rewritten = rewrittenModule({ ...inner, env: { ...pipeline.env, ...inner.env } }, rename);
+    return this.#withNeeds(
+      {
+        ...rewritten,
+        condition: conditionInPart({
+          outer: condition === null ? null : renamed(condition, this.#outside),
+          mayBeLeftOut: user.needs.length > 0 || user.together.length > 0,
+          inner: rewritten.condition,
+          innerNeeds: within,
+          ...beforeOf(name, inner, pipeline.modules),
+        }),
+        writtenCondition: writtenOf([user, inner]),
+        name: `${name}/${inner.name}`,
+        action: this.#actionOf(rewritten, part),
+        files: { ...inner.files, inputs },
+        foreach: this.#partForeach(part, inner, rename),
+        together: [...user.together, ...inner.together.map((each) => `${name}/${each}`)],
+        after: [
+          ...inner.after.map((each) => `${name}/${each}`),
+          ...(within.length > 0 ? [] : user.after.flatMap((each) => this.#endsOf(each))),
+        ],
+        policy: {
+          ...inner.policy,
+          priority:
+            inner.policy.priority === 0 && priority !== ordinaryRun.priority
+              ? priority
+              : inner.policy.priority,
+        },
+        ...(inner.description === undefined && description !== undefined ? { description } : {}),
+      },
+      within.length > 0 ? within : user.needs.flatMap((need) => this.#endsOf(need)),
+    );
+  }
+
+  /** What a module reads by values that were given to its part is needed, too. */
+  #withNeeds(module: PipelineModule, needs: readonly string[]): PipelineModule {
+    const read = [
+      ...Object.values(module.env),
+      ...(module.action.type === 'run' ? textsOf(module.action) : []),
+      ...module.caches.flatMap(({ key, restoreKeys }) => [key, ...restoreKeys]),
+    ].flatMap((template) => neededBy(namesOf(template)));
+    const asked = module.condition === null ? [] : neededBy(namesIn(module.condition));
+    const files = module.files.inputs.flatMap((input) => ('module' in input ? [input.module] : []));
+    const list = module.foreach?.source.type === 'need' ? [module.foreach.source.module] : [];
+    const all = [...needs, ...read, ...asked, ...files, ...list].flatMap((name) =>
+      name.endsWith('/*') ? this.#allOf(name.slice(0, -2)) : [name],
+    );
+    const unique = [...new Set(all)];
+    chargeParts(STEPS_PER_COPY + Object.keys(module.env).length + all.length + module.after.length);
+    this.#needsCount += Math.max(unique.length, module.after.length);
+    if (this.#needsCount > NEEDS_PER_RUN_MAX)
+      throw new PipelineTooLarge(
+        `with its reusable pipelines the pipeline would have more than ${NEEDS_PER_RUN_MAX} dependencies between its modules`,
+      );
+    return { ...module, needs: unique };
+  }
+
+  /** Of a part within a part they are among the needs already. */
+  #allOf(part: string): readonly string[] {
+    return (this.#parts.get(part) ?? []).flatMap(({ name, pipeline }) =>
+      pipeline.modules.map((module) => `${name}/${module.name}`),
+    );
+  }
+
+  /** The last modules of a part: when they have ended all of it has. */
+  #endsOf(need: string): readonly string[] {
+    const copies = this.#parts.get(need) ?? [];
+    if (copies.length === 0) return [need];
+    const ends = this.#ends.get(need) ?? copies.flatMap(lastOf);
+    this.#ends.set(need, ends);
+    return ends;
+  }
+
+  /** What modules of the pipeline itself say of its parts. */
+  readonly #outside: Rename = (context, [module = '', section, output = '']) => {
+    const copies = context === 'needs' ? this.#parts.get(module) : undefined;
+    if (copies === undefined) return undefined;
+    if (section === 'result')
+      return copies.length === 0 ? undefined : { text: resultOf(copies), parts: 2 };
+    if (section !== 'outputs') return undefined;
+    const values = copies.flatMap((part) => {
+      const value = part.pipeline.outputs[output];
+      return value === undefined
+        ? []
+        : [asExpression(renamedTemplate(value, this.#insideOf(part)))];
+    });
+    const isMany = this.#pipeline.modules.some(
+      ({ name, foreach }) => name === module && foreach !== null,
+    );
+    if (isMany) return { text: this.#listOf(module, output, values), parts: 3 };
+    return values[0] === undefined ? undefined : { text: values[0], parts: 3 };
+  };
+
+  #listOf(module: string, output: string, values: readonly string[]): string {
+    const text = listOfValues(values);
+    if (text.length <= EXPRESSION_LENGTH_MAX) return text;
+    this.#problems.add(
+      this.#parts.get(module)![0]!.span,
+      `${quote(`needs.${module}.outputs.${output}`)} is a list of ${values.length} values, more than an expression can hold`,
+      { hint: 'let the part leave files, and take these as an input' },
+    );
+    return `''`;
+  }
+
+  /** What modules of a part say of each other, and of its parameters. */
+  #insideOf(part: PartCopy): Rename {
+    const { name } = part;
+    return (context, [first, property]) => {
+      if (context === 'needs' && first !== undefined)
+        return { text: `needs[${literal(`${name}/${first}`)}]`, parts: 1 };
+      if (context !== 'params') return undefined;
+      const bound = first === undefined ? undefined : this.#boundOf(part).get(first);
+      if (bound?.type === 'value') return { text: bound.text, parts: 1 };
+      if (bound?.type === 'param') return { text: `params[${literal(bound.param)}]`, parts: 1 };
+      const what =
+        first === undefined ? 'all of `params`' : quote(`params.${first}.${property ?? '*'}`);
+      this.#problems.add(
+        part.span,
+        `module ${quote(name)}: ${quote(part.file)} reads ${what}, which ${first === undefined ? 'a part does not have' : 'files that a module leaves do not have'}`,
+      );
+      return undefined;
+    };
+  }
+
+  #boundOf(part: PartCopy): ReadonlyMap<string, Bound> {
+    const { name } = part;
+    const known = this.#bound.get(name);
+    if (known !== undefined) return known;
+    const bound = new Map(
+      Object.entries(part.pipeline.params).map(([param, spec]) => [
+        param,
+        this.#bind(part, param, spec),
+      ]),
+    );
+    this.#bound.set(name, bound);
+    return bound;
+  }
+
+  #bind(part: PartCopy, param: string, spec: ParamSpec): Bound {
+    const given = part.given.get(param);
+    if (isFileType(spec.type)) return this.#bindFiles(part, param, spec);
+    const isText = spec.type === 'string';
+    const usual = spec.written ?? spec.default;
+    if (given === undefined)
+      return { type: 'value', text: isText ? literal(usual) : numberText(usual) };
+    if (hasExpression(given.value))
+      return { type: 'value', text: asExpression(renamedTemplate(given.value, this.#outside)) };
+    return { type: 'value', text: isText ? literal(given.value) : numberText(given.value) };
+  }
+
+  #bindFiles(part: PartCopy, param: string, spec: ParamSpec): Bound {
+    const { name } = part;
+    const given = part.given.get(param);
+    const [reference] = given !== undefined && isOneName(given.value) ? namesOf(given.value) : [];
+    const [first = '', section, output = ''] = reference?.path ?? [];
+    if (reference?.context === 'params' && section === undefined) {
+      const { type } = this.#pipeline.params[first]!;
+      if (type === spec.type) return { type: 'param', param: first };
+    }
+    if (reference?.context === 'needs' && section === 'outputs')
+      return { type: 'output', from: this.#filesOf({ module: first, output }) };
+    if (given !== undefined && hasExpression(given.value))
+      this.#problems.add(
+        given.span,
+        `module ${quote(name)}: \`with\`: ${quote(param)} must be ${spec.type === 'file' ? 'a file' : 'files'}`,
+        {
+          allowed:
+            '${{ params.NAME }} of the same type, ${{ needs.MODULE.outputs.NAME }}, or a path',
+        },
+      );
+    return { type: 'param', param: this.#ownParam(part, param, spec, given?.value) };
+  }
+
+  /** A file parameter of a part that is given by a path, or not at all, is one of the whole. */
+  #ownParam(
+    { name, pipeline }: PartCopy,
+    param: string,
+    spec: ParamSpec,
+    given: string | undefined,
+  ): string {
+    const wanted = `${name}-${param}`
+      .replaceAll(/[^A-Za-z0-9_-]/g, '-')
+      .replace(/^[^A-Za-z_]/, '_')
+      .slice(0, NAME_LENGTH_MAX - 6);
+    let own = wanted;
+    for (let at = 1; Object.hasOwn(this.#params, own); at++)
+      own = `${wanted}_${at === 1 ? '' : at}`;
+    const from = path.relative(this.#pipeline.origin.directory!, pipeline.origin.directory!);
+    const fallback =
+      typeof spec.default === 'string' && !/^(?:[/~]|blob:)/.test(spec.default)
+        ? path.posix.join(from, spec.default)
+        : spec.default;
+    this.#params[own] = { ...spec, required: false, default: given ?? fallback };
+    return own;
+  }
+
+  /** Where the files of an output of the whole come from. */
+  #filesOf(named: FilesFrom): readonly FilesFrom[] {
+    const copies = this.#parts.get(named.module);
+    return (
+      copies?.flatMap(({ name, pipeline }) => {
+        const [reference] = namesOf(pipeline.outputs[named.output] ?? '');
+        const [module, , output = ''] = reference?.path ?? [];
+        return module === undefined ? [] : [{ module: `${name}/${module}`, output }];
+      }) ?? [named]
+    );
+  }
+
+  #inputsOf(part: PartCopy, input: PipelineInput): readonly PipelineInput[] {
+    const { variable } = input;
+    if ('module' in input)
+      return [{ variable, module: `${part.name}/${input.module}`, output: input.output }];
+    const bound = this.#boundOf(part).get(input.param)!;
+    return bound.type === 'output'
+      ? inputsFrom(variable, bound.from)
+      : [{ variable, param: bound.type === 'param' ? bound.param : input.param }];
+  }
+
+  /** Its function lies beside the part. */
+  #actionOf({ action }: PipelineModule, { pipeline }: PartCopy): PipelineModule['action'] {
+    if (action.type !== 'uses') return action;
+    const from = path.relative(this.#pipeline.origin.directory!, pipeline.origin.directory!);
+    const file = path.posix.join(from, action.file);
+    return { ...action, file: file.startsWith('../') ? file : `./${file}` };
+  }
+
+  #foreachOf({ name, foreach }: PipelineModule): PipelineForeach | null {
+    if (foreach?.source.type !== 'need') return foreach;
+    const { module, output } = foreach.source;
+    const [part] = this.#parts.get(module) ?? [];
+    const value = part?.pipeline.outputs[output];
+    if (value === undefined) return foreach;
+    const [from, ...more] = this.#filesOf(foreach.source);
+    if (isOneName(value) && from !== undefined && more.length === 0)
+      return { ...foreach, source: { type: 'need', ...from } };
+    this.#problems.add(
+      part!.span,
+      `module ${quote(name)}: \`foreach\` goes over output ${quote(output)} of ${quote(module)}, which ${quote(part!.file)} makes of several values`,
+      { hint: 'let one of its modules leave the whole list' },
+    );
+    return foreach;
+  }
+
+  #partForeach(
+    part: PartCopy,
+    { foreach: given }: PipelineModule,
+    rename: Rename,
+  ): PipelineForeach | null {
+    if (given === null) return null;
+    const { name } = part;
+    const foreach =
+      given.requires === null ? given : { ...given, requires: renamedNode(given.requires, rename) };
+    if (foreach.source.type === 'list') return foreach;
+    if (foreach.source.type === 'need')
+      return {
+        ...foreach,
+        source: { ...foreach.source, module: `${name}/${foreach.source.module}` },
+      };
+    if (foreach.source.type === 'matrix')
+      return { ...foreach, source: this.#partMatrix(part, foreach.source.matrix, rename) };
+    const [reference] = namesIn(foreach.source.text);
+    const bound = this.#boundOf(part).get(reference?.path[0] ?? '');
+    if (bound?.type === 'output' && bound.from.length === 1)
+      return { ...foreach, source: { type: 'need', ...bound.from[0]! } };
+    const source = expressionSource(renamed(foreach.source.text, rename), (says) => {
+      this.#problems.add(
+        part.span,
+        `module ${quote(name)}: \`foreach\` in ${quote(part.file)} ${says}`,
+      );
+      return undefined;
+    });
+    return { ...foreach, source: source ?? foreach.source };
+  }
+
+  #partMatrix(
+    part: PartCopy,
+    { dimensions, include, exclude }: Matrix,
+    rename: Rename,
+  ): PipelineForeach['source'] {
+    const listOf = (list: MatrixList): MatrixList => {
+      if (typeof list !== 'string') return list;
+      const text = renamed(list, rename);
+      if (neededBy(namesIn(text)).length > 0)
+        this.#problems.add(
+          part.span,
+          `module ${quote(part.name)}: the matrix in ${quote(part.file)} is made of what a module leaves`,
+          { hint: 'give it a value that is known when the run is submitted' },
+        );
+      return text;
+    };
+    return {
+      type: 'matrix',
+      matrix: {
+        dimensions: dimensions.map(([each, list]) => [each, listOf(list)]),
+        include: listOf(include),
+        exclude: listOf(exclude),
+      },
+    };
+  }
+}
+
+/** What people wrote in both places. */
+function writtenOf(modules: readonly PipelineModule[]): string {
+  const texts = modules
+    .map(({ condition, writtenCondition }) => writtenCondition ?? condition ?? '')
+    .filter((text) => text !== '');
+  const [only = ''] = texts;
+  return texts.length < 2
+    ? only
+    : texts.map((text) => (text.includes('||') ? `(${text})` : text)).join(' && ');
+}
+
+/** Those of several modules are put into one folder. */
+function inputsFrom(variable: string, from: readonly FilesFrom[]): PipelineInput[] {
+  return from.map((files) => ({ variable, ...files }));
+}
+
+function textsOf({ command, folder = '', services = [] }: RunAction): string[] {
+  return [command, folder, ...services.flatMap(({ run, ready }) => [run, ready])];
+}
+
+/** As numbers are written in expressions. */
+function numberText(value: string | number | boolean | null): string {
+  if (typeof value !== 'string') return literal(value);
+  if (value === 'true' || value === 'false' || isAsWritten(value)) return value;
+  return `fromJSON(${literal(value)})`;
+}
+
+function neededBy(names: readonly Name[]): string[] {
+  return names.flatMap(({ context, path: [name] }) =>
+    context === 'needs' && name !== undefined ? [name] : [],
+  );
+}

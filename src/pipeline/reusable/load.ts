@@ -1,0 +1,104 @@
+/** Pipelines that modules of another one name with `uses: ./other.yaml`: finds and reads them, before anything is checked. */
+import { stat } from 'node:fs/promises';
+import path from 'node:path';
+import type { CommonSource } from '../fields/source.ts';
+import type { InputMap, InputNode } from '../text/input.ts';
+import type { Pipeline } from '../model/model.ts';
+import { nearFile } from './suggest-file.ts';
+import { quote, type Problems, type Span } from '../text/problems.ts';
+
+/** By path as written. */
+export type Parts = ReadonlyMap<string, Pipeline>;
+
+export const NO_PARTS: Parts = new Map();
+
+/** A path as `uses` has it. */
+export function isPart(text: string): boolean {
+  return /^\.\.?\/.*\.(?:ya?ml|json)$/.test(text);
+}
+
+export interface PartPlace {
+  /** What comes along with the whole, when this is a part already. */
+  readonly common?: CommonSource | undefined;
+  /** Null: there are no files, and `checkPart` says so. */
+  readonly directory: string | null;
+  /** Absolute paths of the files that led here, this one last. */
+  readonly within: readonly string[];
+}
+
+/** Adds a problem for what is not there. @param read gives the pipeline of an absolute path, named as people would from where they are. */
+export async function loadParts(
+  root: InputNode | undefined,
+  { directory, within, common = sourceOf(root, directory) }: PartPlace,
+  read: (file: string, within: readonly string[], common: CommonSource) => Promise<Pipeline>,
+  problems: Problems,
+): Promise<Parts> {
+  const uses = directory === null || root?.kind !== 'map' ? [] : partsIn(root);
+  if (uses.length === 0) return NO_PARTS;
+  const parts = new Map<string, Pipeline>();
+  for (const { text, span } of uses) {
+    if (parts.has(text)) continue;
+    const file = path.resolve(directory!, text);
+    const at = within.indexOf(file);
+    if (at !== -1) {
+      const circle = [...within.slice(at), file].map((each) => path.relative(directory!, each));
+      problems.add(span, `pipelines use each other in a circle: ${circle.join(' → ')}`);
+      continue;
+    }
+    if (!(await isFile(file))) {
+      problems.add(span, `\`uses\`: there is no file ${quote(text)}`, {
+        hint: await nearFile(file, text, /\.(?:ya?ml|json)$/),
+      });
+      continue;
+    }
+    parts.set(text, await read(file, [...within, file], common));
+  }
+  return parts;
+}
+
+/** What stands for modules, before anything is checked. */
+export function modulesIn(root: InputMap): readonly InputNode[] {
+  const modules = entryOf(root, 'modules') ?? entryOf(root, 'jobs');
+  if (modules?.kind === 'map') return modules.entries.map(({ value }) => value);
+  return modules?.kind === 'list' ? modules.items : [];
+}
+
+export function isFile(file: string): Promise<boolean> {
+  return stat(file).then(
+    (found) => found.isFile(),
+    () => false,
+  );
+}
+
+function partsIn(root: InputMap): PartUse[] {
+  return modulesIn(root).flatMap((module) => partUsedBy(module) ?? []);
+}
+
+interface PartUse {
+  readonly text: string;
+  readonly span: Span;
+}
+
+/** The path of the reusable pipeline that an unchecked module names, if any. */
+export function partUsedBy(module: InputNode): PartUse | undefined {
+  const uses = module.kind === 'map' ? entryOf(module, 'uses') : undefined;
+  return uses?.kind === 'scalar' && typeof uses.value === 'string' && isPart(uses.value)
+    ? { text: uses.value, span: uses.span }
+    : undefined;
+}
+
+export function entryOf(map: InputMap, key: string): InputNode | undefined {
+  return map.entries.find((entry) => entry.key === key)?.value;
+}
+
+function sourceOf(root: InputNode | undefined, directory: string | null): CommonSource {
+  const source = root?.kind === 'map' ? entryOf(root, 'source') : undefined;
+  return { directory: directory ?? '', patterns: textsOf(source) };
+}
+
+function textsOf(node: InputNode | undefined): string[] {
+  const items = node === undefined ? [] : node.kind === 'list' ? node.items : [node];
+  return items.flatMap((item) =>
+    item.kind === 'scalar' && typeof item.value === 'string' ? [item.value] : [],
+  );
+}

@@ -1,0 +1,56 @@
+/** Parameters in a YAML or JSON file: the same as when each is given on its own, as text. */
+import type { Json } from '../../core/cell/spec/types.ts';
+import { isSkeinError, SkeinError } from '../../errors.ts';
+import { readText, type InputNode } from './input.ts';
+import { Problems, quote } from './problems.ts';
+
+/** @throws SkeinError PARAM_INVALID with every problem and its place */
+export function readParamsText(text: string, file: string): Record<string, Json> {
+  const problems = new Problems(file, text);
+  try {
+    const root = readText(text, problems, file.endsWith('.json') ? 'JSON' : 'YAML');
+    problems.throwIfAny();
+    if (root?.kind === 'map')
+      return Object.fromEntries(root.entries.map(({ key, value }) => [key, givenBy(value)]));
+  } catch (error) {
+    if (!isSkeinError(error, 'PIPELINE_INVALID')) throw error;
+    throw unusable(file, `${error.message}${hintFor(text)}`, error);
+  }
+  throw unusable(file, `it must hold a map of names to values${hintFor(text)}`);
+}
+
+/** Env files have `=` in each line, and people leave out the space behind `:`. */
+function hintFor(text: string): string {
+  const [, name = '', value = ''] =
+    /^(?:\s*(?:#.*)?\n)*(?:export )?([A-Za-z_][\w-]*)(?:=|:(?=\S))(.*)/.exec(text) ?? [];
+  return name === ''
+    ? ''
+    : `\n  write ${quote(`${name}: ${value.trim()}`)}, with a colon and a space`;
+}
+
+function unusable(file: string, why: string, cause?: unknown): SkeinError {
+  return new SkeinError(
+    'PARAM_INVALID',
+    `The parameters file ${file} cannot be used: ${why}`,
+    { file },
+    { cause },
+  );
+}
+
+/** Numbers as written: the pipeline says whether `3.10` is one. */
+function givenBy(node: InputNode): Json {
+  switch (node.kind) {
+    case 'map':
+      return Object.fromEntries(node.entries.map(({ key, value }) => [key, givenBy(value)]));
+    case 'list':
+      return node.items.map(givenBy);
+    case 'scalar':
+      if (typeof node.value === 'number') return node.source;
+      // YAML has `True`, too.
+      return typeof node.value !== 'boolean' || String(node.value) === node.source
+        ? node.value
+        : node.source;
+    case 'other':
+      return null;
+  }
+}
