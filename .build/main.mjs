@@ -26,9 +26,9 @@ const entries = {
   library: 'src/index.ts',
   supported: 'src/supported.ts',
   builder: 'src/pipeline/builder.ts',
-  host: 'src/io/executor/host.ts',
-  supervisor: 'src/io/executor/supervisor.ts',
-  'copy-thread': 'src/io/executor/copy-thread.ts',
+  host: 'src/io/executor/drivers/function/host.ts',
+  supervisor: 'src/io/executor/supervisor/supervisor.ts',
+  'copy-thread': 'src/io/executor/workdir/copy-thread.ts',
   'small-io-thread': 'src/io/blobs/small-io-thread.ts',
   'submission-thread': 'src/io/submissions/submission-thread.ts',
 };

@@ -1,5 +1,5 @@
 /** The processor time of what this process has started. On a busy machine it says more than the clock. */
-import { readProcesses } from '../src/io/executor/process-table.ts';
+import { readProcesses } from '../src/io/executor/process/process-table.ts';
 import { textOf } from '../src/io/process-limits.ts';
 
 const TICK_MS = 10;

@@ -6,11 +6,11 @@ import { fileURLToPath } from 'node:url';
 
 const sources = {
   builder: './pipeline/builder.ts',
-  'copy-thread': './io/executor/copy-thread.ts',
-  host: './io/executor/host.ts',
+  'copy-thread': './io/executor/workdir/copy-thread.ts',
+  host: './io/executor/drivers/function/host.ts',
   'small-io-thread': './io/blobs/small-io-thread.ts',
   'submission-thread': './io/submissions/submission-thread.ts',
-  supervisor: './io/executor/supervisor.ts',
+  supervisor: './io/executor/supervisor/supervisor.ts',
 } as const;
 
 export function programPath(name: keyof typeof sources): string {

@@ -1,6 +1,6 @@
 /** The folder of blobs as the executor uses it. */
 import { Readable } from 'node:stream';
-import type { FileShelf } from '../executor/files.ts';
+import type { FileShelf } from '../executor/node/files.ts';
 import type { FolderBlobStore } from './folder-store.ts';
 import { importFile, moveFilesIn } from './import-file.ts';
 import { wholeFile } from './layout.ts';

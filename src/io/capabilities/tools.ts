@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { accessSync, constants } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
-import { baseEnvironment } from '../executor/environment.ts';
+import { baseEnvironment } from '../executor/shared/environment.ts';
 
 /** Looked for on every node when it starts; others when `--tool NAME` names them, or when a run requires them. */
 export const standardTools = [

@@ -11,8 +11,8 @@ import type {
   Outcome,
 } from '../../../src/core/cell/spec/types.ts';
 import { shelfOf } from '../../../src/io/blobs/shelf.ts';
-import { Checkpoints } from '../../../src/io/executor/checkpoints.ts';
-import type { FileShelf } from '../../../src/io/executor/files.ts';
+import { Checkpoints } from '../../../src/io/executor/workdir/checkpoints.ts';
+import type { FileShelf } from '../../../src/io/executor/node/files.ts';
 import { testBlobs, type TestBlobs } from '../../support/node-blobs.ts';
 import { bench, bundled, command, temporaryFolder, until, type Bench } from './harness.ts';
 

@@ -3,15 +3,15 @@ import assert from 'node:assert/strict';
 import { existsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test, { type TestContext } from 'node:test';
-import { CommandJob } from '../../../src/io/executor/command-job.ts';
-import { Launchers } from '../../../src/io/executor/launchers.ts';
-import { MemoryWatch } from '../../../src/io/executor/memory-watch.ts';
-import type { EndHead, RunHead } from '../../../src/io/executor/messages.ts';
-import { PipeStock } from '../../../src/io/executor/output-pipe.ts';
-import { ProcessKiller } from '../../../src/io/executor/process-killer.ts';
-import { findShell } from '../../../src/io/executor/shell.ts';
-import { StopSignals } from '../../../src/io/executor/stop-signals.ts';
-import { SupervisorFolder } from '../../../src/io/executor/supervisor-folder.ts';
+import { CommandJob } from '../../../src/io/executor/drivers/command/command-job.ts';
+import { Launchers } from '../../../src/io/executor/drivers/command/launchers.ts';
+import { MemoryWatch } from '../../../src/io/executor/process/memory-watch.ts';
+import type { EndHead, RunHead } from '../../../src/io/executor/shared/messages.ts';
+import { PipeStock } from '../../../src/io/executor/process/output-pipe.ts';
+import { ProcessKiller } from '../../../src/io/executor/process/process-killer.ts';
+import { findShell } from '../../../src/io/executor/drivers/command/shell.ts';
+import { StopSignals } from '../../../src/io/executor/supervisor/stop-signals.ts';
+import { SupervisorFolder } from '../../../src/io/executor/supervisor/supervisor-directory.ts';
 import { temporaryFolder } from './harness.ts';
 
 interface Lab {

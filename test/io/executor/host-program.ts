@@ -2,7 +2,7 @@
  * A node in small, for tests that kill or stop it: an executor with the modules named on the command line. SIGUSR2 sets
  * the fence deadline. With LAUNCHED in the environment launchers start its commands.
  */
-import { createExecutor } from '../../../src/io/executor/executor.ts';
+import { createExecutor } from '../../../src/io/executor/node/executor.ts';
 import { bundled, command, realClock, withLaunchers } from './harness.ts';
 
 const [workDir = '', deadlineMs = '0', ...scripts] = process.argv.slice(2);

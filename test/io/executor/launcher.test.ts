@@ -4,10 +4,13 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
-import { LAUNCHER_NAME, launcherProgram } from '../../../src/io/executor/launcher-program.ts';
-import { Launchers } from '../../../src/io/executor/launchers.ts';
-import { readProcesses } from '../../../src/io/executor/process-table.ts';
-import { findPerl } from '../../../src/io/executor/shell.ts';
+import {
+  LAUNCHER_NAME,
+  launcherProgram,
+} from '../../../src/io/executor/drivers/command/launcher-program.ts';
+import { Launchers } from '../../../src/io/executor/drivers/command/launchers.ts';
+import { readProcesses } from '../../../src/io/executor/process/process-table.ts';
+import { findPerl } from '../../../src/io/executor/drivers/command/shell.ts';
 import {
   bench,
   command,

@@ -11,9 +11,9 @@ import {
   readLog,
   type LiveLog,
   type LogSizes,
-} from '../../../src/io/executor/output-log.ts';
+} from '../../../src/io/executor/process/output-log.ts';
 import { command, bench, bundled, temporaryFolder, until, onlyPipesIn } from './harness.ts';
-import type { FileShelf } from '../../../src/io/executor/files.ts';
+import type { FileShelf } from '../../../src/io/executor/node/files.ts';
 import type { Cid } from '../../../src/core/lib/ids.ts';
 import type { LogPiece } from '../../../src/ports/executor.ts';
 

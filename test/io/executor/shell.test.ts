@@ -5,7 +5,11 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'node:test';
-import { findShell, shellArguments, type Shell } from '../../../src/io/executor/shell.ts';
+import {
+  findShell,
+  shellArguments,
+  type Shell,
+} from '../../../src/io/executor/drivers/command/shell.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-shell-'));
 test.after(() => rmSync(folder, { recursive: true, force: true }));

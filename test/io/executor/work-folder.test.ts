@@ -16,8 +16,11 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'node:test';
-import { SpareFolders } from '../../../src/io/executor/spare-folders.ts';
-import { makeWorkFolder, removeWorkFolder } from '../../../src/io/executor/work-folder.ts';
+import { SpareFolders } from '../../../src/io/executor/workdir/directory-pool.ts';
+import {
+  makeWorkFolder,
+  removeWorkFolder,
+} from '../../../src/io/executor/workdir/working-directory.ts';
 import { temporaryFolder, until } from './harness.ts';
 
 async function gone(folder: string): Promise<void> {

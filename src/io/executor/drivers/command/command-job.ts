@@ -1,0 +1,282 @@
+/**
+ * One `run:` module in the supervisor.
+ *
+ *     new ─▶ preparing ─▶ running ─▶ lingering ─▶ settling ─▶ ended       by itself
+ *                            │           ▲
+ *                            ▼           └──────────┐
+ *                        stopping ─▶ killing ─▶ killed ─▶ ended           cancelled, too slow, fenced
+ *                        (SIGTERM)  (SIGKILL)
+ *
+ * A command without a process ends at once when it is told to. What ended by itself is not told to end.
+ */
+import { join } from 'node:path';
+import { performance } from 'node:perf_hooks';
+import { assert, unreachable } from '../../../../core/lib/assert.ts';
+import type { ErrorCode } from '../../../../errors.ts';
+import { startCommand, type CommandProcess } from './command-process.ts';
+import { verdictOn, type Verdict } from './command-verdict.ts';
+import { endWithLog, stopMessage } from '../../supervisor/job.ts';
+import type { Job, JobTools } from '../../supervisor/job.ts';
+import { memoryOf } from '../../process/memory-watch.ts';
+import { JobFiles } from '../../workdir/job-files.ts';
+import { KILL_WAIT_MS, LINGER_MS, TIMER_MS_MAX } from '../../shared/limits.ts';
+import type { CancelMode, EndHead, RunHead } from '../../shared/messages.ts';
+import { codeOfError, messageOfError, tailAtEnd } from '../../shared/node-condition.ts';
+import { OutputLog } from '../../process/output-log.ts';
+import type { WorkFolder } from '../../workdir/working-directory.ts';
+
+/** The first look whether a group that got SIGTERM is empty comes so soon; each later one after twice the time. */
+const GROUP_POLL_MS = 20;
+const GROUP_POLL_MAX_MS = 250;
+/** The folder of a longer command is not used again: it gains little, and may have given it to a container. */
+const BRIEF_MS = 100;
+
+/** `code`: why the command is made to end; '' = it ended by itself. */
+type State =
+  | { readonly name: 'new' | 'preparing' | 'ended' }
+  | { readonly name: 'running' | 'settling'; readonly process: CommandProcess }
+  | {
+      readonly name: 'stopping' | 'killing' | 'killed';
+      readonly process: CommandProcess;
+      readonly code: ErrorCode;
+    }
+  | { readonly name: 'lingering'; readonly process: CommandProcess; readonly code: ErrorCode | '' };
+
+export class CommandJob implements Job {
+  readonly id: number;
+  readonly exclusive: boolean;
+  readonly #tools: JobTools;
+  readonly #head: RunHead;
+  readonly #log: OutputLog;
+  readonly #files: JobFiles;
+  readonly #startedAt = performance.now();
+  /** What `ensure` of the supervisor's folder gave when the command began. */
+  #madeAt = 0;
+  #state: State = { name: 'new' };
+  /** Timers of the present state: the next state clears them. */
+  #timers: NodeJS.Timeout[] = [];
+  #timeout: NodeJS.Timeout | undefined;
+
+  constructor(id: number, head: RunHead, tools: JobTools) {
+    this.id = id;
+    this.exclusive = head.exclusive;
+    this.#head = head;
+    this.#tools = tools;
+    this.#log = new OutputLog(join(tools.folder, `l${id}`), (live) => tools.onLive(id, live));
+    this.#files = new JobFiles(id, head, tools);
+  }
+
+  /** The group that all processes of the command belong to, as long as it has not ended. */
+  get pid(): number | undefined {
+    return this.#process?.pid;
+  }
+
+  get #process(): CommandProcess | undefined {
+    return 'process' in this.#state ? this.#state.process : undefined;
+  }
+
+  /** Passes on what the command has said of how far it is, if that is new. */
+  async readProgress(): Promise<void> {
+    const progress = await this.#process?.readProgress();
+    if (progress !== undefined && this.#state.name !== 'ended')
+      this.#tools.onProgress(this.id, progress);
+  }
+
+  /** new → preparing, and on to running at once when no file has to be put into place. @param params JSON text. */
+  start(params: string): void {
+    this.#become({ name: 'preparing' }, 'new');
+    const { timeoutMs } = this.#head;
+    if (timeoutMs > 0)
+      this.#timeout = setTimeout(
+        () => this.cancel('grace', 'MODULE_TIMEOUT'),
+        Math.min(timeoutMs, TIMER_MS_MAX),
+      );
+    try {
+      this.#madeAt = this.#tools.root.ensure();
+      const folder = this.#files.make(params);
+      if (this.#files.hasInputs) void this.#place(folder);
+      else this.#run(folder, {});
+    } catch (error) {
+      this.#onStartFailed(error);
+    }
+  }
+
+  async #place(folder: WorkFolder): Promise<void> {
+    try {
+      const { inputs, checkpointDir } = await this.#files.place();
+      const checkpoint = checkpointDir === '' ? {} : { SKEIN_CHECKPOINT_DIR: checkpointDir };
+      if (this.#state.name === 'preparing') this.#run(folder, { ...inputs, ...checkpoint });
+    } catch (error) {
+      this.#onStartFailed(error);
+    }
+  }
+
+  /** preparing → running. @param places variables that tell where files are. */
+  #run(folder: WorkFolder, places: Readonly<Record<string, string>>): void {
+    const { scope, boot } = this.#tools.init;
+    const process = startCommand({
+      command: this.#head.command,
+      folder,
+      env: { ...this.#head.env, ...places },
+      mark: `${scope}/${boot}-${this.id}`,
+      log: this.#log,
+      tools: this.#tools,
+      onStartFailed: (error) => this.#onStartFailed(error),
+      onExit: () => this.#onExit(),
+      onOutputEnd: () => this.#onOutputEnd(),
+    });
+    if (process !== undefined) this.#become({ name: 'running', process }, 'preparing');
+  }
+
+  /** preparing → ended, unless it was cancelled meanwhile. */
+  #onStartFailed(error: unknown): void {
+    if (this.#state.name === 'preparing') this.#end(notStarted(error));
+  }
+
+  cancel(mode: CancelMode, code: ErrorCode): void {
+    const state = this.#state;
+    switch (state.name) {
+      case 'new':
+      case 'preparing':
+        return this.#end(this.#stopped(code));
+      case 'running':
+        if (mode === 'now') void this.#kill(state.process, code);
+        else this.#terminate(state.process, code);
+        return;
+      case 'stopping':
+        if (mode === 'now') void this.#kill(state.process, state.code);
+        return;
+      case 'killing':
+      case 'killed':
+      case 'lingering':
+      case 'ended':
+        return;
+      case 'settling':
+        return this.#files.hurry();
+      default:
+        return unreachable(state);
+    }
+  }
+
+  /** running → stopping. */
+  #terminate(process: CommandProcess, code: ErrorCode): void {
+    this.#become({ name: 'stopping', process, code }, 'running');
+    process.terminate();
+    const { graceMs = this.#tools.init.graceMs } = this.#head;
+    this.#after(graceMs, () => void this.#kill(process, code));
+  }
+
+  /** running, stopping → killing → lingering, or killed while the system still holds the process. */
+  async #kill(process: CommandProcess, code: ErrorCode): Promise<void> {
+    this.#become({ name: 'killing', process, code }, 'running', 'stopping');
+    await process.killTree();
+    if (!process.running) return this.#linger(process, code);
+    this.#become({ name: 'killed', process, code }, 'killing');
+    const { message } = this.#stopped(code);
+    this.#after(KILL_WAIT_MS, () =>
+      this.#end({ code, message: `${message}; its process does not end even on SIGKILL` }),
+    );
+  }
+
+  #onExit(): void {
+    const state = this.#state;
+    if (state.name === 'running') this.#linger(state.process, '');
+    else if (state.name === 'killed') this.#linger(state.process, state.code);
+    else if (state.name === 'stopping') this.#awaitGroup(state.process, state.code, GROUP_POLL_MS);
+  }
+
+  /** The shell dies of SIGTERM at once; what it started has the rest of the grace time. */
+  #awaitGroup(process: CommandProcess, code: ErrorCode, pollMs: number): void {
+    if (!process.groupLives) return void this.#kill(process, code);
+    const nextMs = Math.min(2 * pollMs, GROUP_POLL_MAX_MS);
+    this.#after(pollMs, () => this.#awaitGroup(process, code, nextMs));
+  }
+
+  /** running, killing, killed → lingering: what was printed may still be on its way. */
+  #linger(process: CommandProcess, code: ErrorCode | ''): void {
+    this.#become({ name: 'lingering', process, code }, 'running', 'killing', 'killed');
+    if (process.outputEnded) this.#onOutputEnd();
+    else this.#awaitOutput();
+  }
+
+  /** Output is waited for only so long: a process that left the group may hold the pipe open for ever. */
+  #awaitOutput(): void {
+    this.#after(LINGER_MS, () => (this.#log.full ? this.#awaitOutput() : this.#onOutputEnd()));
+  }
+
+  /** lingering → ended as it was told to, or settling. A command may also print nothing more long before it ends. */
+  #onOutputEnd(): void {
+    const state = this.#state;
+    if (state.name !== 'lingering') return;
+    const { error } = state.process.exit;
+    if (state.code === '' && error !== undefined) this.#end(notStarted(error));
+    else if (state.code === '') void this.#settle(state.process);
+    else if (state.code === 'MODULE_TIMEOUT') void this.#settleLate(state.process);
+    else this.#end(this.#stopped(state.code));
+  }
+
+  /** lingering → settling → ended, of what has failed by being slow. */
+  async #settleLate(process: CommandProcess): Promise<void> {
+    this.#become({ name: 'settling', process }, 'lingering');
+    const taken = await this.#files.takeOfFailure();
+    this.#end({ ...this.#stopped('MODULE_TIMEOUT'), taken });
+  }
+
+  /** lingering → settling → ended. */
+  async #settle(process: CommandProcess): Promise<void> {
+    this.#become({ name: 'settling', process }, 'lingering');
+    // The module is what its command is: what it left in the background ends with it.
+    process.killGroup();
+    const verdict = await verdictOn({
+      exit: process.exit,
+      memory: process.memory,
+      head: this.#head,
+      files: this.#files,
+      printed: () => this.#log.tail.text(),
+      madeAt: this.#madeAt,
+      startedAt: this.#startedAt,
+      tools: this.#tools,
+    });
+    this.#end(verdict);
+  }
+
+  #end({ code, message, values = '{}', taken }: Verdict): void {
+    const process = this.#process;
+    this.#become({ name: 'ended' }, 'new', 'preparing', 'killed', 'lingering', 'settling');
+    clearTimeout(this.#timeout);
+    process?.close();
+    const began = process !== undefined && process.exit.error === undefined;
+    const head: EndHead = {
+      code,
+      message,
+      exitCode: process?.exit.code ?? null,
+      durationMs: performance.now() - this.#startedAt,
+      tail: tailAtEnd(this.#log.tail.text(), code, message, began),
+      ...memoryOf(process?.memory),
+    };
+    endWithLog(this.id, this.#log, JSON.stringify(head), values, this.#tools.onEnd, taken);
+    const isBrief = code === '' && head.durationMs < BRIEF_MS;
+    this.#files.end(isBrief && process?.exit.isAlone === true && process.outputEnded);
+  }
+
+  #stopped(code: ErrorCode): Verdict {
+    return { code, message: stopMessage(code, this.#head.timeoutMs) };
+  }
+
+  /** The only way from one state to another. */
+  #become(next: State, ...from: readonly State['name'][]): void {
+    const { name } = this.#state;
+    assert(from.includes(name), `a command that is ${name} cannot be ${next.name}`);
+    for (const timer of this.#timers.splice(0)) clearTimeout(timer);
+    this.#state = next;
+  }
+
+  /** Calls back if the command is still in the same state by then. */
+  #after(delayMs: number, callback: () => void): void {
+    this.#timers.push(setTimeout(callback, Math.min(delayMs, TIMER_MS_MAX)));
+  }
+}
+
+function notStarted(error: unknown): Verdict {
+  return { code: codeOfError(error), message: messageOfError(error) };
+}

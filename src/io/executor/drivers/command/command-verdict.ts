@@ -1,0 +1,117 @@
+/** What a command that ended by itself has come to: its values and files, or why it failed and whose fault that is. */
+import { existsSync } from 'node:fs';
+import { constants } from 'node:os';
+import { basename } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
+import type { ErrorCode } from '../../../../errors.ts';
+import {
+  changedMessage,
+  failureOfTaking,
+  starvedMessage,
+  stoppedFromOutsideMessage,
+  type JobTools,
+} from '../../supervisor/job.ts';
+import type { JobFiles } from '../../workdir/job-files.ts';
+import type { CommandExit } from './launcher.ts';
+import type { MemoryUse } from '../../process/memory-watch.ts';
+import type { RunHead, TakenFile } from '../../shared/messages.ts';
+import { lackAtEnd } from '../../shared/node-condition.ts';
+import { hasMarkBeforeProgram, whyNotExecuted } from './exec-failure.ts';
+import { readOutput } from '../../workdir/output-file.ts';
+import { endedByStopSignal, SIGNAL_SPREAD_MS } from '../../supervisor/stop-signals.ts';
+
+export interface Verdict {
+  /** '' = succeeded. */
+  readonly code: ErrorCode | '';
+  readonly message: string;
+  /** Output values as JSON text. */
+  readonly values?: string;
+  readonly taken?: readonly TakenFile[];
+}
+
+/** An execution whose command has ended. */
+export interface EndedCommand {
+  readonly exit: CommandExit;
+  readonly memory: Pick<MemoryUse, 'peak' | 'starved'>;
+  readonly head: RunHead;
+  readonly files: JobFiles;
+  /** @returns the end of what it printed. */
+  readonly printed: () => string;
+  /** What `ensure` of the supervisor's folder gave when it began. */
+  readonly madeAt: number;
+  /** Of `performance.now`. */
+  readonly startedAt: number;
+  readonly tools: Pick<JobTools, 'root' | 'signals'>;
+}
+
+export async function verdictOn(command: EndedCommand): Promise<Verdict> {
+  const verdict = await outcomeOf(command);
+  // What the node is to blame for is no failure of the module: it is executed again.
+  const hasFailed = verdict.code !== '' && !verdict.code.startsWith('NODE_');
+  return hasFailed ? { ...verdict, taken: await command.files.takeOfFailure() } : verdict;
+}
+
+async function outcomeOf(command: EndedCommand): Promise<Verdict> {
+  const { code, signal } = command.exit;
+  if (code === 0) return success(command);
+  if (endedByStopSignal(signal, code) && !stoppedFromOutside(command))
+    await setTimeout(SIGNAL_SPREAD_MS);
+  const { peak, starved } = command.memory;
+  if (starved) {
+    const end = signal === null ? `exit code ${code}` : `ended by ${signal}`;
+    return failure(command, 'MODULE_MEMORY', `${end}: ${starvedMessage(peak)}`);
+  }
+  return signal === null
+    ? failure(command, 'MODULE_EXIT', exitMessage(code ?? -1, command))
+    : failure(command, 'MODULE_SIGNAL', `ended by ${signal}`);
+}
+
+async function success(command: EndedCommand): Promise<Verdict> {
+  const { files } = command;
+  const changed = files.changed();
+  if (changed !== '') return { code: 'MODULE_INPUT', message: changedMessage(basename(changed)) };
+  // A module may remove the file, and then it has no values; but not when others have removed it.
+  if (!existsSync(files.output) && lackOf(command) !== '')
+    return failure(command, 'MODULE_OUTPUT', 'what it had written is gone');
+  const read = readOutput(files.output);
+  if (!read.ok) return { code: 'MODULE_OUTPUT', message: read.message };
+  const values = JSON.stringify(read.values);
+  if (!files.hasOutputs) return { code: '', message: '', values };
+  try {
+    return { code: '', message: '', values, taken: await files.take() };
+  } catch (error) {
+    return failureOfTaking(error);
+  }
+}
+
+/** The node may be to blame for what looks like the module's failure. An effectful module has ended all the same: `retry` says whether it is done again. */
+function failure(command: EndedCommand, code: ErrorCode, message: string): Verdict {
+  const lack = lackOf(command);
+  if (lack !== '' && command.head.effectful) return { code, message: `${message}; ${lack}` };
+  if (lack !== '') return { code: 'NODE_EXHAUSTED', message: `${lack}: ${message}` };
+  if (stoppedFromOutside(command))
+    return { code: 'NODE_STOPPING', message: `${stoppedFromOutsideMessage}: ${message}` };
+  return { code, message };
+}
+
+function lackOf({ tools, madeAt }: EndedCommand): string {
+  return lackAtEnd(tools.root, madeAt);
+}
+
+function stoppedFromOutside({ tools, startedAt }: EndedCommand): boolean {
+  return tools.signals.heardSince(startedAt);
+}
+
+/** Shells report how their last command ended in numbers; this says them in words. */
+function exitMessage(code: number, { files, printed }: EndedCommand): string {
+  if (hasMarkBeforeProgram(printed()))
+    return `exit code ${code}: a script begins with an invisible mark (U+FEFF) before its \`#!\`: save it as UTF-8 without BOM`;
+  const why = code === 126 || code === 127 ? whyNotExecuted(printed(), files) : undefined;
+  if (why !== undefined) return `exit code ${code}: ${why}`;
+  if (code === 126) return 'exit code 126: the command was found but cannot be executed';
+  if (code === 127) return 'exit code 127: command not found';
+  const name = Object.entries(constants.signals).find(([, number]) => number === code - 128)?.[0];
+  return name === undefined
+    ? `exit code ${code}`
+    : `exit code ${code}: a command was ended by ${name}`;
+}

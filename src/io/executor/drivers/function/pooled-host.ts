@@ -1,0 +1,250 @@
+/** One pooled process in the supervisor: starts it, hands it one execution at a time, kills it with all it started. */
+import { spawn } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
+import { mkdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { Socket } from 'node:net';
+import type { ErrorCode } from '../../../../errors.ts';
+import { programPath } from '../../../../programs.ts';
+import type { CallJob, JobHost } from './call-job.ts';
+import { treeOf, type JobTools } from '../../supervisor/job.ts';
+import { HOST_LINE_LENGTH_MAX, KILL_WAIT_MS } from '../../shared/limits.ts';
+import { LineReader, LineWriter } from '../../shared/lines.ts';
+import type { Line } from '../../shared/lines.ts';
+import type { MemoryUse } from '../../process/memory-watch.ts';
+import { MARKER_VARIABLE } from '../../shared/messages.ts';
+import type { Progress } from '../../../../ports/executor.ts';
+import { codeOfError, messageOfError } from '../../shared/node-condition.ts';
+import { OutputPipe } from '../../process/output-pipe.ts';
+import { progressOf } from '../../workdir/progress-file.ts';
+import type { TreeQuery } from '../../process/process-table.ts';
+
+export interface HostEvents {
+  /** The process has finished an execution and can take the next one. */
+  free(host: PooledHost): void;
+  /** The process has ended, and takes no execution any more. */
+  gone(host: PooledHost): void;
+}
+
+export class PooledHost implements JobHost {
+  readonly bundle: string;
+  /** `h` and a number. The folder of the process is called so, and the mark in its environment, by which it is found. */
+  readonly name: string;
+  readonly #tools: JobTools;
+  readonly #events: HostEvents;
+  readonly #folder: string;
+  #writer: LineWriter | undefined;
+  #channel: Socket | undefined;
+  #pipe: OutputPipe | undefined;
+  /** How often the supervisor had made its folder when this process was started in it (`homeless`). */
+  readonly #made: number;
+  #pid: number | undefined;
+  #tree: TreeQuery;
+  /** What the job takes. */
+  #memory: MemoryUse | undefined;
+  #job: CallJob | undefined;
+  #dying = false;
+  #killed: Promise<boolean> | undefined;
+  #exited = false;
+  #whyKilled = '';
+  executions = 0;
+  idleSince = 0;
+  /** When its first execution had ended, from where its turn counts while other bundles wait; 0 before. */
+  turnSince = 0;
+
+  constructor(name: string, bundle: string, tools: JobTools, events: HostEvents) {
+    this.name = name;
+    this.bundle = bundle;
+    this.#tools = tools;
+    this.#events = events;
+    this.#folder = join(tools.folder, name);
+    this.#made = tools.root.made;
+    this.#tree = treeOf(undefined, this.#mark);
+  }
+
+  get #mark(): string {
+    return `${this.#tools.init.scope}/${this.#tools.init.boot}-${this.name}`;
+  }
+
+  get usable(): boolean {
+    return !this.#dying && !this.#exited;
+  }
+
+  /** Whether somebody has removed the folder in which the process was started: it could write nothing, so it gets no further job. */
+  get homeless(): boolean {
+    return this.#made !== this.#tools.root.made;
+  }
+
+  get busy(): boolean {
+    return this.#job !== undefined;
+  }
+
+  /** Starts the process, which loads the bundle at this path. @throws what the system says when it cannot start one */
+  start(bundleFile: string): void {
+    mkdirSync(this.#folder, { recursive: true, mode: 0o700 });
+    this.#pipe = new OutputPipe(
+      this.#tools.pipes,
+      (bytes) => this.#output(bytes),
+      () => {},
+    );
+    let child: ChildProcess | undefined;
+    try {
+      child = spawn(process.execPath, ['--enable-source-maps', programPath('host'), bundleFile], {
+        cwd: this.#folder,
+        env: { ...this.#tools.init.env, [MARKER_VARIABLE]: this.#mark },
+        stdio: ['ignore', this.#pipe.target, this.#pipe.target, 'pipe'],
+        detached: true,
+        windowsHide: true,
+      });
+    } finally {
+      this.#pipe.attach(child);
+    }
+    child.once('error', (error) =>
+      this.#onGone(codeOfError(error), `no process for it: ${messageOfError(error)}`, null),
+    );
+    child.once('exit', (code, signal) => this.#onExit(code, signal));
+    this.#pid = child.pid;
+    if (child.pid !== undefined) this.#tree = treeOf(child.pid, this.#mark);
+    // When the node has no descriptor left, there is neither process nor channel, and `error` is emitted in a moment.
+    const channel = (child.stdio as readonly unknown[] | undefined)?.[3];
+    if (!(channel instanceof Socket)) return;
+    this.#channel = channel;
+    this.#writer = new LineWriter(channel);
+    const reader = new LineReader(
+      HOST_LINE_LENGTH_MAX,
+      (line) => this.#onLine(line),
+      () => this.#misbehaved('its process sent a message that is too large'),
+    );
+    channel.setEncoding('utf8');
+    channel.on('data', (text: string) => reader.push(text));
+    channel.on('error', () => channel.destroy());
+  }
+
+  run(job: CallJob): void {
+    this.#job = job;
+    this.executions++;
+    this.#memory =
+      this.#pid === undefined
+        ? undefined
+        : this.#tools.memory.begin(this.#pid, this.executions === 1);
+    job.startOn(this, this.#memory);
+    this.#writer?.send('call', job.id, job.headText, job.context);
+  }
+
+  abort(id: number, code: ErrorCode, message: string): void {
+    this.#writer?.send('abort', id, JSON.stringify({ code, message }));
+  }
+
+  kill(): void {
+    if (this.#dying || this.#exited) return;
+    this.#dying = true;
+    this.#killed = this.#tools.killer.kill(this.#tree);
+    void this.#killed.then(() => {
+      // A process that died emits `exit`. One that survives SIGKILL, stuck in the kernel, is given up, or its job would never end.
+      setTimeout(
+        () => this.#onGone('MODULE_SPAWN', 'its process does not end even on SIGKILL', null),
+        KILL_WAIT_MS,
+      ).unref();
+    });
+  }
+
+  #onLine(line: Line): void {
+    const job = this.#job;
+    if (job === undefined || line.id !== job.id || this.#dying) return;
+    if (line.kind === 'end') {
+      // What the function printed before it returned may still lie in the pipe, which is read before `setImmediate` calls back.
+      setImmediate(() => this.#onReturned(job, line));
+    } else if (line.kind === 'output') {
+      this.#output(outputOf(line.body));
+    } else if (line.kind === 'progress') {
+      this.#tools.onProgress(job.id, progressOfLine(line.head));
+    } else if (line.kind === 'fatal') {
+      job.returned(line.head, '{}');
+      this.kill();
+    }
+  }
+
+  /** Keeps what the function prints. While the disk is behind, nothing is read: the pipe fills up, and the function has to wait. */
+  #output(bytes: Uint8Array): void {
+    const log = this.#job?.log;
+    if (log === undefined || log.append(bytes)) return;
+    this.#pipe?.pause();
+    this.#channel?.pause();
+    log.whenDrained(() => {
+      this.#pipe?.resume();
+      this.#channel?.resume();
+    });
+  }
+
+  #onReturned(job: CallJob, line: Line): void {
+    if (this.#job !== job) return;
+    this.#job = undefined;
+    this.#endMemory(false);
+    job.returned(line.head, line.body);
+    if (this.usable) this.#events.free(this);
+  }
+
+  #endMemory(isKilled: boolean): void {
+    if (this.#memory !== undefined) this.#tools.memory.end(this.#memory, isKilled);
+    this.#memory = undefined;
+  }
+
+  #misbehaved(why: string): void {
+    this.#whyKilled = why;
+    this.kill();
+  }
+
+  #onExit(code: number | null, signal: NodeJS.Signals | null): void {
+    this.#endMemory(signal === 'SIGKILL' && this.#killed === undefined);
+    this.#killed ??= this.#tools.killer.kill(this.#tree);
+    this.#dying = true;
+    // The job ends only when the processes that the function had started are gone: it may be executed again then.
+    void this.#killed.then(() => this.#afterExit(code, signal));
+  }
+
+  #afterExit(code: number | null, signal: NodeJS.Signals | null): void {
+    if (this.#whyKilled !== '') this.#onGone('MODULE_OUTPUT', this.#whyKilled, null);
+    else if (signal !== null)
+      this.#onGone('MODULE_SIGNAL', `its process was ended by ${signal}`, null);
+    else
+      this.#onGone(
+        'MODULE_EXIT',
+        `the function ended its process with exit code ${code ?? -1}`,
+        code,
+      );
+  }
+
+  #onGone(code: ErrorCode, message: string, exitCode: number | null): void {
+    if (this.#exited) return;
+    this.#exited = true;
+    const job = this.#job;
+    // What the process wrote last may still lie in the pipe, which is read before `setImmediate` calls back.
+    setImmediate(() => {
+      job?.died(code, message, exitCode);
+      this.#pipe?.close();
+      rmSync(this.#folder, { recursive: true, force: true });
+    });
+    this.#job = undefined;
+    this.#events.gone(this);
+  }
+}
+
+/** Reads how far a function is. The line may come from the code of users, so anything may be in it. */
+function progressOfLine(json: string): Progress {
+  try {
+    const { fraction, message } = JSON.parse(json) as { fraction?: unknown; message?: unknown };
+    return progressOf(fraction, message);
+  } catch {
+    return progressOf(null, '');
+  }
+}
+
+/** Reads what a function printed. The line may come from the code of users, so anything may be in it. */
+function outputOf(json: string): Uint8Array {
+  try {
+    const text: unknown = JSON.parse(json);
+    return Buffer.from(typeof text === 'string' ? text : '', 'base64');
+  } catch {
+    return Buffer.alloc(0);
+  }
+}

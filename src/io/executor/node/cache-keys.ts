@@ -1,0 +1,72 @@
+/** The keys under which the caches of an execution are looked for and kept: their expressions, evaluated where it runs. */
+import { createHash } from 'node:crypto';
+import ignore from 'ignore';
+import { CACHE_KEY_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
+import { SOURCE_VARIABLE } from '../../../core/cell/spec/source.ts';
+import { SkeinError } from '../../../errors.ts';
+import type { EvaluateCacheKeys } from '../../../ports/cache-keys.ts';
+import type { Execution, ExecutionItem } from '../../../ports/executor.ts';
+import type { EvaluatedItem, EvaluateEnv } from '../shared/environment.ts';
+import { needsOf } from '../drivers/function/registered.ts';
+
+export function cacheKeysWith(evaluate: EvaluateEnv): EvaluateCacheKeys {
+  return (execution) => {
+    const { env, spec, params, runId, runName, item } = execution;
+    if (spec.caches === undefined) return [];
+    const written = spec.caches.map(({ key, restoreKeys }) => [key, ...restoreKeys]);
+    // No variable has such a name. All are evaluated together, since keys may read variables.
+    const named = written.flatMap((keys, cache) =>
+      keys.map((text, at): [string, string] => [nameOf(cache, at), text]),
+    );
+    const texts = evaluate(
+      { ...env, ...spec.env, ...Object.fromEntries(named) },
+      {
+        params,
+        needs: needsOf(execution),
+        run: { id: runId, name: runName },
+        ...(item === undefined ? {} : { item: itemOf(item) }),
+        hashFiles: (patterns) => hashFiles(execution, patterns),
+      },
+    );
+    return written.map((keys, cache) =>
+      keys.map((_text, at) => checkedKey(texts[nameOf(cache, at)]!)),
+    );
+  };
+}
+
+/** Only a file has a path: with one, a value would be no value any more. */
+function itemOf({ file, ...item }: ExecutionItem): EvaluatedItem {
+  return file === null ? item : { ...item, path: file.path };
+}
+
+function nameOf(cache: number, at: number): string {
+  return `(key ${at} of cache ${cache})`;
+}
+
+function checkedKey(key: string): string {
+  if (key !== '' && key.length <= CACHE_KEY_LENGTH_MAX && key.isWellFormed()) return key;
+  throw new SkeinError(
+    'MODULE_SPAWN',
+    `the key of a cache has ${key.length} characters; allowed: 1 to ${CACHE_KEY_LENGTH_MAX}`,
+  );
+}
+
+/**
+ * Of what `source` brings into the work folder. Nothing is read: the names of the files are digests of what they hold.
+ * @returns 64 hex digits, or '' when no file fits, as at GitHub.
+ */
+export function hashFiles({ inputs }: Execution, patterns: readonly string[]): string {
+  const wanted = ignore({ ignorecase: false }).add(patterns.map(fromTheTop));
+  const files = inputs.find(({ variable }) => variable === SOURCE_VARIABLE)?.files ?? [];
+  const found = files.filter(({ path }) => wanted.ignores(path));
+  if (found.length === 0) return '';
+  const hash = createHash('sha256');
+  for (const { cid } of found.toSorted((a, b) => (a.path < b.path ? -1 : 1))) hash.update(cid);
+  return hash.digest('hex');
+}
+
+/** Patterns begin in the work folder, unlike those of ignore files. */
+function fromTheTop(pattern: string): string {
+  const [, not = '', path = ''] = /^(!?)(?:\.?\/)*([^]*)$/.exec(pattern.trim()) ?? [];
+  return `${not}/${path}`;
+}

@@ -1,0 +1,121 @@
+/** What the supervisor knows of one execution, however it is carried out. */
+import { sizeText } from '../../../core/lib/size-text.ts';
+import type { ErrorCode } from '../../../errors.ts';
+import type { Progress } from '../../../ports/executor.ts';
+import type { CheckpointTools } from '../workdir/checkpoints.ts';
+import type { Launchers } from '../drivers/command/launchers.ts';
+import type { MemoryWatch } from '../process/memory-watch.ts';
+import type { CachedHead, CancelMode, InitHead, TakenFile } from '../shared/messages.ts';
+import { codeOfError, messageOfError } from '../shared/node-condition.ts';
+import type { KeptLog, LiveLog, OutputLog } from '../process/output-log.ts';
+import type { PipeStock } from '../process/output-pipe.ts';
+import type { ProcessKiller } from '../process/process-killer.ts';
+import type { TreeQuery } from '../process/process-table.ts';
+import type { Shell } from '../drivers/command/shell.ts';
+import type { StopSignals } from './stop-signals.ts';
+import type { SupervisorFolder } from './supervisor-directory.ts';
+import { OutputProblem } from '../workdir/find-outputs.ts';
+
+export interface Job {
+  readonly id: number;
+  /** Whether the job is killed when the fence deadline passes. */
+  readonly exclusive: boolean;
+  /** Ends the job: the first code stands; `now` overtakes `grace`. */
+  cancel(mode: CancelMode, code: ErrorCode): void;
+}
+
+/** Called once per job. `head`, `values`: JSON texts, an EndHead and the output values. `problem`: why there is no log, or ''. `taken`: files of its outputs. */
+export type JobEnd = (
+  id: number,
+  head: string,
+  values: string,
+  log: KeptLog | undefined,
+  problem: string,
+  taken: readonly TakenFile[],
+) => void;
+
+/** What the supervisor has for all of its executions. */
+export interface JobTools extends CheckpointTools {
+  readonly init: InitHead;
+  readonly root: SupervisorFolder;
+  readonly signals: StopSignals;
+  readonly shell: Shell | undefined;
+  readonly pipes: PipeStock;
+  readonly launchers: Launchers;
+  readonly killer: ProcessKiller;
+  readonly memory: MemoryWatch;
+  readonly onEnd: JobEnd;
+  /** What an execution prints lies in a file now, or less of it does. */
+  readonly onLive: (id: number, live: LiveLog) => void;
+  /** Files that later runs are to find are packed, or could not be. */
+  readonly onCached: (id: number, cached: CachedHead) => void;
+  readonly onProgress: (id: number, progress: Progress) => void;
+  /** The bundle of a call is not here: it is to be sent again. */
+  readonly onAbsent: (id: number) => void;
+}
+
+/** The end is told when the log is whole; at once if there is none. */
+export function endWithLog(
+  id: number,
+  log: OutputLog,
+  head: string,
+  values: string,
+  onEnd: JobEnd,
+  taken: readonly TakenFile[] = [],
+): void {
+  if (log.endWithoutFile()) onEnd(id, head, values, undefined, '', taken);
+  else void log.finish().then((kept) => onEnd(id, head, values, kept, log.problem, taken));
+}
+
+/** A query for one process group and everything that carries its mark. */
+export function treeOf(group: number | undefined, mark: string): TreeQuery {
+  return {
+    groups: new Set(group === undefined ? [] : [group]),
+    owns: (found) => found === mark,
+    known: new Map(),
+  };
+}
+
+/** What is said when an execution was ended from outside. */
+export function stopMessage(code: ErrorCode, timeoutMs: number): string {
+  switch (code) {
+    case 'MODULE_TIMEOUT':
+      return `ran longer than its timeout of ${timeoutMs / 1000} s`;
+    case 'MODULE_CANCELLED':
+      return 'cancelled while it ran';
+    case 'MODULE_FENCED':
+      return 'killed: the node lost contact for so long that another may execute this module, which must not run twice at a time';
+    case 'NODE_STOPPING':
+      return 'the node stopped while it ran';
+    case 'NODE_EXHAUSTED':
+      return 'ended because the disk of the node was full, and most of what was on it was its own';
+    default:
+      return `ended with ${code}`;
+  }
+}
+
+/** What is said when whoever stopped the node has ended the module with it. */
+export const stoppedFromOutsideMessage = 'it was ended together with its node';
+
+/** What is said when the system has ended a process of it, since it had no memory left. @param peak bytes; 0 = not known. */
+export function starvedMessage(peak: number): string {
+  const used = peak === 0 ? '' : `, when it used ${sizeText(peak)}`;
+  return `the system had no memory left and killed a process of it${used}`;
+}
+
+/** What is said of a module that wrote through a link into the store. */
+export function changedMessage(file: string): string {
+  return `one of its inputs was written to while it ran (${file}), so what it made of it cannot be believed. Large inputs are shared with other modules: copy what has to be changed`;
+}
+
+/** Why the outputs of a module that succeeded could not be taken. */
+export function failureOfTaking(error: unknown): {
+  readonly code: ErrorCode;
+  readonly message: string;
+} {
+  const code = codeOfError(error);
+  return {
+    code: code === 'NODE_EXHAUSTED' ? code : 'MODULE_OUTPUT',
+    message: error instanceof OutputProblem ? error.message : messageOfError(error),
+  };
+}

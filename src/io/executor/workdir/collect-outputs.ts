@@ -1,0 +1,143 @@
+/** Takes what a command left to where neither it nor the next one can change it. */
+import { chmod, lstat, mkdir, realpath, rename, rm, rmdir } from 'node:fs/promises';
+import path from 'node:path';
+import type { FileMarks, OutputSpec } from '../../../core/cell/spec/types.ts';
+import { copyWithHoles } from '../../disk/holes.ts';
+import { readMarks } from '../../file-marks.ts';
+import { inParallel } from '../../in-parallel.ts';
+import { NothingFound, OutputFinder, OutputProblem, type FoundOutput } from './find-outputs.ts';
+import { FILE_LIST_LENGTH_MAX } from '../shared/limits.ts';
+import type { TakenFile } from '../shared/messages.ts';
+
+interface Source {
+  readonly target: string;
+  readonly executable: boolean;
+  readonly marks: FileMarks;
+  /** An input that is an output again is a link to a blob, which stays where it is. */
+  readonly shared: boolean;
+}
+
+/** Bits of a mode that let a program be somebody else. */
+const OTHER_USER_BITS = 0o6000;
+
+/**
+ * @param work folder of the command. @param taken is made; its content belongs to the caller. @returns of each output its
+ * files, then its folders.
+ * @param isWhole false: of those that cannot be taken nothing is, and that is all right.
+ * @throws OutputProblem when an output that is not optional has no file, or something else than files; file-system errors.
+ */
+export async function takeOutputs(
+  work: string,
+  outputs: readonly OutputSpec[],
+  taken: string,
+  isWhole = true,
+): Promise<TakenFile[]> {
+  await mkdir(taken, { recursive: true, mode: 0o700 });
+  const finder = new OutputFinder(
+    await realpath(work).catch((error: unknown) => refuseNoFolder(error)),
+  );
+  const list = new TakenList();
+  // All are found before the first is moved: the same file may be part of several outputs.
+  const sources = new Map<string, Source>();
+  for (const { name, pattern, optional } of outputs) {
+    const found = await finder.find(name, pattern).catch((error: unknown) => {
+      const isFine = optional === true && error instanceof NothingFound;
+      if (!isFine && (isWhole || !(error instanceof OutputProblem))) throw error;
+    });
+    if (found === undefined) continue;
+    // Links to one file are one source: each has a place of its own under `taken`, counted by how many there are.
+    const places = new Map(Array.from(found.files, ([where, { real }]) => [real, where]));
+    await inParallel(
+      [...places].filter(([real]) => !sources.has(real)),
+      async ([real, where]) => {
+        const source = await sourceOf(name, where, real);
+        sources.set(real, { ...source, target: path.join(taken, String(sources.size)) });
+      },
+    );
+    list.add(name, found, sources);
+  }
+  if (sources.size === 0) await rmdir(taken);
+  await inParallel([...sources], ([real, source]) => move(real, source));
+  return list.files;
+}
+
+function refuseNoFolder(error: unknown): never {
+  if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+  throw new OutputProblem('the module removed its work folder, and its outputs with it');
+}
+
+async function sourceOf(
+  output: string,
+  where: string,
+  real: string,
+): Promise<Omit<Source, 'target'>> {
+  const problem = (why: string): OutputProblem =>
+    new OutputProblem(`output "${output}": ${JSON.stringify(where.slice(0, 200))} ${why}`);
+  const stats = await lstat(real, { bigint: true }).catch((error: unknown) => {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+    // Bytes that are no UTF-8 are read as U+FFFD, and then there is no such file.
+    throw problem(
+      where.includes('\ufffd')
+        ? 'has a name that is not UTF-8: rename it'
+        : 'went away while it was taken',
+    );
+  });
+  if ((Number(stats.mode) & OTHER_USER_BITS) !== 0)
+    throw problem(
+      'is executed as another user or group (setuid, setgid), which no file that travels is: `chmod ug-s` it, or pack it',
+    );
+  return {
+    executable: (Number(stats.mode) & 0o111) !== 0,
+    marks: readMarks(stats),
+    shared: stats.nlink > 1n,
+  };
+}
+
+/** A message that is too long would be the end of the supervisor, and of all that runs here. */
+class TakenList {
+  readonly files: TakenFile[] = [];
+  #length = 0;
+
+  add(output: string, { files, folders }: FoundOutput, sources: ReadonlyMap<string, Source>): void {
+    for (const [where, { real, link }] of files) {
+      const { target, executable, marks } = sources.get(real)!;
+      this.#add({ output, path: where, taken: target, executable, marks }, link);
+    }
+    for (const [where, { marks, link }] of folders)
+      this.#add({ output, path: where, taken: '', executable: false, marks }, link);
+  }
+
+  #add(known: TakenFile, link: string | undefined): void {
+    const file = link === undefined ? known : { ...known, link };
+    this.#length += JSON.stringify(file).length + 1;
+    if (this.#length > FILE_LIST_LENGTH_MAX)
+      throw new OutputProblem(
+        `output "${known.output}": the list of all outputs is longer than ${FILE_LIST_LENGTH_MAX} characters: leave fewer files, shorter paths, or fewer outputs with the same files`,
+      );
+    this.files.push(file);
+  }
+}
+
+async function move(file: string, source: Source): Promise<void> {
+  if (!source.shared) {
+    try {
+      return await moveOut(file, source.target);
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EXDEV') throw error;
+    }
+  }
+  await copyWithHoles(file, source.target, await lstat(file));
+  if (!source.shared) await rm(file, { force: true });
+}
+
+/** Package managers leave folders from which nothing can be taken: they are the module's own, so they can be opened. */
+async function moveOut(file: string, target: string): Promise<void> {
+  try {
+    await rename(file, target);
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code !== 'EACCES' && code !== 'EPERM') throw error;
+    await chmod(path.dirname(file), 0o700);
+    await rename(file, target);
+  }
+}

@@ -1,0 +1,56 @@
+/** Copies small blobs one after the other, without a trip to the system's threads for each call: for threads, or few files. */
+import fs from 'node:fs';
+import { isSealed, isUnsynced } from '../../blobs/layout.ts';
+import { secondsOf } from '../../file-marks.ts';
+import type { PlacedFile } from '../shared/messages.ts';
+import { placeOf } from './place-files.ts';
+
+/** Larger ones may have holes, or share their blocks with a copy. */
+const COPIED_BYTES_MAX = 128 * 1024;
+
+const buffer = Buffer.allocUnsafeSlow(COPIED_BYTES_MAX);
+
+/** @returns those that were not copied: large ones, and what went wrong, for whoever says what. */
+export function copySmall(root: string, files: readonly PlacedFile[]): PlacedFile[] {
+  return files.filter((file) => {
+    const target = placeOf(root, file.path);
+    try {
+      return !copy(file, target);
+    } catch {
+      fs.rmSync(target, { force: true });
+      return true;
+    }
+  });
+}
+
+/** @returns whether it did. */
+function copy({ source, executable, marks }: PlacedFile, target: string): boolean {
+  const fd = fs.openSync(source, 'r');
+  try {
+    const stats = fs.fstatSync(fd);
+    if (stats.size > COPIED_BYTES_MAX || !(isSealed(stats) || isUnsynced(stats))) return false;
+    const filled = fs.readSync(fd, buffer, 0, stats.size, 0);
+    if (filled !== stats.size) return false;
+    writeNew(target, filled, marks?.mode ?? (executable ? 0o755 : 0o644), marks?.changedUs);
+    return true;
+  } finally {
+    fs.closeSync(fd);
+  }
+}
+
+function writeNew(
+  target: string,
+  length: number,
+  mode: number,
+  changedUs: number | undefined,
+): void {
+  const fd = fs.openSync(target, 'wx', 0o600);
+  try {
+    for (let written = 0; written < length;)
+      written += fs.writeSync(fd, buffer, written, length - written);
+    fs.fchmodSync(fd, mode);
+    if (changedUs !== undefined) fs.futimesSync(fd, new Date(), secondsOf(changedUs));
+  } finally {
+    fs.closeSync(fd);
+  }
+}
