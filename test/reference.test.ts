@@ -9,7 +9,7 @@ import { exitCodeOf, exitCodes } from '../src/cli/exit-codes.ts';
 import { sizeText } from '../src/core/lib/size-text.ts';
 import { hintOf } from '../src/error-hints.ts';
 import { errorCodes, SkeinError, type ErrorCode } from '../src/errors.ts';
-import { problemOf } from '../src/io/http/problem.ts';
+import { problemOf } from '../src/io/http/server/problem.ts';
 import { definitions } from '../src/options/definitions.ts';
 
 const root = new URL('../', import.meta.url);

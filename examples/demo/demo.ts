@@ -8,8 +8,8 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { styleText } from 'node:util';
 import { compileRun, loadPipeline, type RunSpec } from '../../src/index.ts';
-import type { StatusJson } from '../../src/io/http/cluster-views.ts';
-import type { RunJson } from '../../src/io/http/run-views.ts';
+import type { StatusJson } from '../../src/io/http/views/cluster.ts';
+import type { RunJson } from '../../src/io/http/views/runs.ts';
 import { gatherEvidence, type Evidence } from './count.ts';
 import { NodeProcess, type LogLine } from './node-process.ts';
 

@@ -16,7 +16,7 @@ import type {
   BlobStoredJson,
   BlobSweepJson,
   BlobVerifiedJson,
-} from '../io/http/blob-views.ts';
+} from '../io/http/views/blobs.ts';
 import type { Client } from './client.ts';
 import type { EndpointFlags } from './endpoints.ts';
 import { exitCodes, type ExitCode } from './exit-codes.ts';

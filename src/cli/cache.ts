@@ -1,6 +1,6 @@
 /** `skein cache ls|rm`: folders that runs keep for later ones, by key. */
 import type { Command } from 'commander';
-import type { CacheListJson } from '../io/http/routes-caches.ts';
+import type { CacheListJson } from '../io/http/routes/caches.ts';
 import type { EndpointFlags } from './endpoints.ts';
 import { exitCodes, type ExitCode } from './exit-codes.ts';
 import { age, size, timeOf } from './format.ts';

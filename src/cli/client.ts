@@ -15,7 +15,7 @@ import { pipeline } from 'node:stream/promises';
 import { StringDecoder } from 'node:string_decoder';
 import { setTimeout as pause } from 'node:timers/promises';
 import { SkeinError, errorCodes, isSkeinError, type ErrorCode } from '../errors.ts';
-import { STALENESS_HEADER } from '../io/http/staleness.ts';
+import { STALENESS_HEADER } from '../io/http/server/staleness.ts';
 import type { Endpoint } from './endpoints.ts';
 import { RESPONSE_BYTES_MAX } from './limits.ts';
 import { SseParser, type SseEvent } from './sse-parser.ts';

@@ -1,5 +1,5 @@
 /** `skein cluster recover`. */
-import type { StatusJson } from '../io/http/cluster-views.ts';
+import type { StatusJson } from '../io/http/views/cluster.ts';
 import { exitCodes, type ExitCode } from './exit-codes.ts';
 import type { CliIo } from './io.ts';
 import { outputOption, printOne, type Format } from './output.ts';

@@ -1,10 +1,10 @@
 /** Follows a run to its end: `run`, `runs watch`. */
 import { unreachable } from '../core/lib/assert.ts';
 import { SkeinError } from '../errors.ts';
-import type { RunExplanationJson } from '../io/http/queue-views.ts';
-import type { StatusJson } from '../io/http/cluster-views.ts';
-import type { RunEventJson, RunProgressJson } from '../io/http/event-views.ts';
-import type { RunJson } from '../io/http/run-views.ts';
+import type { RunExplanationJson } from '../io/http/views/queue.ts';
+import type { StatusJson } from '../io/http/views/cluster.ts';
+import type { RunEventJson, RunProgressJson } from '../io/http/views/events.ts';
+import type { RunJson } from '../io/http/views/runs.ts';
 import type { Client } from './client.ts';
 import { exitCodes, type ExitCode } from './exit-codes.ts';
 import { oneLine, painter } from './format.ts';

@@ -1,6 +1,6 @@
 /** Values as people read them. */
 import type { Trouble } from '../core/lib/trouble.ts';
-import type { ModuleJson } from '../io/http/run-views.ts';
+import type { ModuleJson } from '../io/http/views/runs.ts';
 import { sanitize, styled } from '../terminal/sanitize.ts';
 
 /** `00:00:08`; hours go on beyond two digits. */

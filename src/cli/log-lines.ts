@@ -1,5 +1,5 @@
 /** How what modules print is shown: as it is for one module, a line at a time with the module's name for several. */
-import type { LogEventJson } from '../io/http/event-views.ts';
+import type { LogEventJson } from '../io/http/views/events.ts';
 import type { LogWriter } from '../terminal/output.ts';
 import { render } from '../terminal/sanitize.ts';
 import { oneLine, painter, type Colour } from './format.ts';

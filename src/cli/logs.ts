@@ -1,9 +1,9 @@
 /** `skein logs RUN [MODULE]`, `module logs`: what modules printed, and with -f what they print. */
 import { Option, type Command } from 'commander';
 import { RETRY_ATTEMPTS_MAX } from '../core/cell/spec/limits.ts';
-import type { RunEventJson } from '../io/http/event-views.ts';
+import type { RunEventJson } from '../io/http/views/events.ts';
 import { LOG_TAIL_LINES_MAX } from '../io/http/limits.ts';
-import type { RunJson } from '../io/http/run-views.ts';
+import type { RunJson } from '../io/http/views/runs.ts';
 import type { Client } from './client.ts';
 import type { EndpointFlags } from './endpoints.ts';
 import { exitCodeOf, exitCodes, type ExitCode } from './exit-codes.ts';

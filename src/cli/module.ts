@@ -1,8 +1,8 @@
 /** `skein module list|logs|explain`: the modules of a run, what they print, and why one is not running. */
 import { memoryCell } from '../core/lib/memory-text.ts';
-import type { ModuleExplanationJson, RunExplanationJson } from '../io/http/queue-views.ts';
-import type { RunProgressJson } from '../io/http/event-views.ts';
-import type { ModuleJson, ModuleListJson } from '../io/http/run-views.ts';
+import type { ModuleExplanationJson, RunExplanationJson } from '../io/http/views/queue.ts';
+import type { RunProgressJson } from '../io/http/views/events.ts';
+import type { ModuleJson, ModuleListJson } from '../io/http/views/runs.ts';
 import type { Client } from './client.ts';
 import type { EndpointFlags } from './endpoints.ts';
 import { exitCodes, type ExitCode } from './exit-codes.ts';

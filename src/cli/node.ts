@@ -1,6 +1,6 @@
 /** `skein node list|view|drain|undrain|vouch`. */
 import type { Command } from 'commander';
-import type { NodeJson, NodeListJson, NodeWorkJson, StatusJson } from '../io/http/cluster-views.ts';
+import type { NodeJson, NodeListJson, NodeWorkJson, StatusJson } from '../io/http/views/cluster.ts';
 import { isOwnTool } from '../core/cell/spec/builtin-tools.ts';
 import { exitCodes, type ExitCode } from './exit-codes.ts';
 import { sizeText } from '../core/lib/size-text.ts';

@@ -2,9 +2,9 @@
 import type { RunSpec } from '../core/cell/spec/types.ts';
 import { secondsText } from '../core/lib/seconds-text.ts';
 import { sizeText } from '../core/lib/size-text.ts';
-import type { NodeListJson } from '../io/http/cluster-views.ts';
-import type { RunJson } from '../io/http/run-views.ts';
-import type { RunListJson } from '../io/http/run-list-views.ts';
+import type { NodeListJson } from '../io/http/views/cluster.ts';
+import type { RunJson } from '../io/http/views/runs.ts';
+import type { RunListJson } from '../io/http/views/run-lists.ts';
 import { playedOn, type ClusterPlan, type PlannedModule } from '../io/submissions/played.ts';
 import type { Client } from './client.ts';
 import { oneLine } from './format.ts';

@@ -1,6 +1,6 @@
 /** How a followed run is shown: a repainted block on a terminal, plain lines elsewhere, events for programs. */
-import type { RunEventJson } from '../io/http/event-views.ts';
-import type { RunJson } from '../io/http/run-views.ts';
+import type { RunEventJson } from '../io/http/views/events.ts';
+import type { RunJson } from '../io/http/views/runs.ts';
 import { oneLine, painter } from './format.ts';
 import { hasColour, line, type CliIo } from './io.ts';
 import { printData } from './output.ts';

@@ -1,7 +1,7 @@
 /** `skein queue [stats|pause|resume]`: the queue of the whole cluster. */
 import type { Command } from 'commander';
 import { shellWord } from '../core/lib/shell-word.ts';
-import type { QueueJson, QueuePausedJson } from '../io/http/queue-views.ts';
+import type { QueueJson, QueuePausedJson } from '../io/http/views/queue.ts';
 import { exitCodes, type ExitCode } from './exit-codes.ts';
 import { age, oneLine, painter, pausedText, timeOf } from './format.ts';
 import { hasColour, line, type CliIo } from './io.ts';

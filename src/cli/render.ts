@@ -2,9 +2,9 @@
 import { memoryAdvice, memoryText } from '../core/lib/memory-text.ts';
 import { secondsText } from '../core/lib/seconds-text.ts';
 import { sizeText } from '../core/lib/size-text.ts';
-import type { ModuleExplanationJson, RunExplanationJson } from '../io/http/queue-views.ts';
-import type { RunEventJson, RunProgressJson } from '../io/http/event-views.ts';
-import type { ModuleJson, RunJson } from '../io/http/run-views.ts';
+import type { ModuleExplanationJson, RunExplanationJson } from '../io/http/views/queue.ts';
+import type { RunEventJson, RunProgressJson } from '../io/http/views/events.ts';
+import type { ModuleJson, RunJson } from '../io/http/views/runs.ts';
 import { sanitize } from '../terminal/sanitize.ts';
 import {
   asWrittenLast,

@@ -1,8 +1,8 @@
 /** `skein runs rerun RUN`: a finished run once more. */
 import { Option, type Command } from 'commander';
 import type { Json } from '../core/cell/spec/types.ts';
-import type { AcceptedJson } from '../io/http/run-views.ts';
-import type { RunPipelineJson } from '../io/http/spec-views.ts';
+import type { AcceptedJson } from '../io/http/views/runs.ts';
+import type { RunPipelineJson } from '../io/http/views/specs.ts';
 import type { Client } from './client.ts';
 import type { EndpointFlags } from './endpoints.ts';
 import type { ExitCode } from './exit-codes.ts';

@@ -5,7 +5,7 @@
 import { takenFiles } from '../core/cell/state/copies.ts';
 import { filesOf } from '../core/cell/spec/files.ts';
 import type { RunSpec } from '../core/cell/spec/types.ts';
-import type { ModuleJson } from '../io/http/run-views.ts';
+import type { ModuleJson } from '../io/http/views/runs.ts';
 
 /** An output that no other module takes: the run gives it to whoever submitted it. */
 export interface ResultOutput {

@@ -1,6 +1,6 @@
 /** One output of a module among the results: its files may get places far from each other, and links follow them. */
 import type { BlobFolder } from '../core/cell/spec/types.ts';
-import type { ModuleJson } from '../io/http/run-views.ts';
+import type { ModuleJson } from '../io/http/views/runs.ts';
 import { safePath } from '../io/run-folders.ts';
 import type { Wanted, WantedTree } from './download.ts';
 import {

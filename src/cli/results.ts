@@ -4,7 +4,7 @@ import { access, constants, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import type { BlobFolder, RunSpec } from '../core/cell/spec/types.ts';
 import { SkeinError } from '../errors.ts';
-import type { ModuleJson, RunJson } from '../io/http/run-views.ts';
+import type { ModuleJson, RunJson } from '../io/http/views/runs.ts';
 import type { Client } from './client.ts';
 import { markFolders, saveAll, targetOf, treeOf, type Place } from './download.ts';
 import { printError } from './errors.ts';

@@ -1,7 +1,7 @@
 /** What the modules of a run print, several at the same time: for `logs` and for whoever follows a run. */
 import { isSkeinError, SkeinError } from '../errors.ts';
-import type { LogEventJson, RunEventJson } from '../io/http/event-views.ts';
-import type { ModuleJson, RunJson } from '../io/http/run-views.ts';
+import type { LogEventJson, RunEventJson } from '../io/http/views/events.ts';
+import type { ModuleJson, RunJson } from '../io/http/views/runs.ts';
 import type { Client } from './client.ts';
 import { titleOf } from './format.ts';
 import type { CliIo } from './io.ts';

@@ -9,7 +9,7 @@ import { needsNewer, reducedTo, unknownAt } from '../core/cell/spec/versioned-fi
 import type { Json, RunSpec } from '../core/cell/spec/types.ts';
 import { isSkeinError, SkeinError } from '../errors.ts';
 import { NoUploads, Uploads } from '../io/blobs/uploads.ts';
-import type { AcceptedJson, RunJson } from '../io/http/run-views.ts';
+import type { AcceptedJson, RunJson } from '../io/http/views/runs.ts';
 import { cacheRoot } from '../io/paths.ts';
 import type { CompileOptions } from '../pipeline/compile/compile.ts';
 import { doorOf } from './blob.ts';

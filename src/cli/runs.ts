@@ -1,11 +1,11 @@
 /** `skein runs list|view|cancel|pause|resume|rerun|wait|watch|download`, and the short cuts `ps` and `cancel`. */
 import { Option, type Command } from 'commander';
 import { SkeinError } from '../errors.ts';
-import type { RunExplanationJson, RunPausedJson } from '../io/http/queue-views.ts';
+import type { RunExplanationJson, RunPausedJson } from '../io/http/views/queue.ts';
 import { PAGE_LIMIT_MAX } from '../io/http/limits.ts';
-import type { ModuleJson, RunJson, RunSummaryJson } from '../io/http/run-views.ts';
-import type { RunListJson } from '../io/http/run-list-views.ts';
-import type { RunPipelineJson } from '../io/http/spec-views.ts';
+import type { ModuleJson, RunJson, RunSummaryJson } from '../io/http/views/runs.ts';
+import type { RunListJson } from '../io/http/views/run-lists.ts';
+import type { RunPipelineJson } from '../io/http/views/specs.ts';
 import { addDownload } from './download.ts';
 import { addRerun } from './rerun.ts';
 import type { EndpointFlags } from './endpoints.ts';

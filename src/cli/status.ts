@@ -1,6 +1,6 @@
 /** `skein status`: who leads, who votes, and what the cluster can lose right now. */
 import { sizeText } from '../core/lib/size-text.ts';
-import type { StatusJson } from '../io/http/cluster-views.ts';
+import type { StatusJson } from '../io/http/views/cluster.ts';
 import type { EndpointFlags } from './endpoints.ts';
 import { exitCodes, type ExitCode } from './exit-codes.ts';
 import { age, nodeLabel, oneLine, painter, pausedText, size, troubleText } from './format.ts';

@@ -2,8 +2,8 @@
  * What a follower knows of a run. Events may come twice, or as a present state after a gap (another node answers now),
  * so the tracker compares each with what it knows and reports only what is new.
  */
-import type { RunEventJson, RunProgressJson } from '../io/http/event-views.ts';
-import type { ModuleJson, RunJson } from '../io/http/run-views.ts';
+import type { RunEventJson, RunProgressJson } from '../io/http/views/events.ts';
+import type { ModuleJson, RunJson } from '../io/http/views/runs.ts';
 import { timeOf, titleOf } from './format.ts';
 
 type Phase = ModuleJson['phase'];

@@ -1,7 +1,7 @@
 /** Waits for the end of a run without showing it. */
-import type { StatusJson } from '../io/http/cluster-views.ts';
-import type { RunEventJson } from '../io/http/event-views.ts';
-import type { RunJson } from '../io/http/run-views.ts';
+import type { StatusJson } from '../io/http/views/cluster.ts';
+import type { RunEventJson } from '../io/http/views/events.ts';
+import type { RunJson } from '../io/http/views/runs.ts';
 import type { Client } from './client.ts';
 import { exitCodes, type ExitCode } from './exit-codes.ts';
 import { pausedText } from './format.ts';

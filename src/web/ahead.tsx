@@ -1,5 +1,5 @@
 /** What would become of a run that is not started yet. */
-import type { PipelineCheckJson } from '../io/http/pipeline-views.ts';
+import type { PipelineCheckJson } from '../io/http/views/pipelines.ts';
 import { runs } from './cluster.ts';
 import { amount, bytes, duration, grouped, termsText } from './words.ts';
 

@@ -1,5 +1,5 @@
 /** What the page asks of the node that serves it. The types are those of the node's own answers. */
-import type { BlobFilesJson } from '../io/http/blob-views.ts';
+import type { BlobFilesJson } from '../io/http/views/blobs.ts';
 import type {
   ActivityJson,
   JoinJson,
@@ -8,18 +8,18 @@ import type {
   NodeLossJson,
   NodeWorkJson,
   StatusJson,
-} from '../io/http/cluster-views.ts';
-import type { RunProgressJson } from '../io/http/event-views.ts';
-import type { ModuleJson, RunTableJson } from '../io/http/run-views.ts';
-import type { ModuleToldJson, RunPipelineJson } from '../io/http/spec-views.ts';
-import type { ProblemJson } from '../io/http/view-parts.ts';
-import type { RunListJson } from '../io/http/run-list-views.ts';
+} from '../io/http/views/cluster.ts';
+import type { RunProgressJson } from '../io/http/views/events.ts';
+import type { ModuleJson, RunTableJson } from '../io/http/views/runs.ts';
+import type { ModuleToldJson, RunPipelineJson } from '../io/http/views/specs.ts';
+import type { ProblemJson } from '../io/http/views/common.ts';
+import type { RunListJson } from '../io/http/views/run-lists.ts';
 import type {
   ModuleExplanationJson,
   QueueExplanationJson,
   QueueJson,
   RunExplanationJson,
-} from '../io/http/queue-views.ts';
+} from '../io/http/views/queue.ts';
 
 /** Paths, by the answer that they give. */
 export interface Answers {

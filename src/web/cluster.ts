@@ -1,7 +1,7 @@
 /** What is always true of the cluster: who leads, what may be lost, whether this node still answers. */
 import { computed, signal } from '@preact/signals';
-import type { NodeChangesJson, NodeListJson, StatusJson } from '../io/http/cluster-views.ts';
-import type { RunSummaryJson } from '../io/http/run-views.ts';
+import type { NodeChangesJson, NodeListJson, StatusJson } from '../io/http/views/cluster.ts';
+import type { RunSummaryJson } from '../io/http/views/runs.ts';
 import { get, nodeNow } from './api.ts';
 import type { StreamEvent } from './event-parser.ts';
 import { followEvents } from './event-stream.ts';

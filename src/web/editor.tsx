@@ -1,6 +1,6 @@
 /** The text of a pipeline, with what is wrong at its line. */
 import { useRef } from 'preact/hooks';
-import type { PipelineProblemJson } from '../io/http/pipeline-views.ts';
+import type { PipelineProblemJson } from '../io/http/views/pipelines.ts';
 import { Worded } from './parts.tsx';
 
 const LINES_MIN = 8;

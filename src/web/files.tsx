@@ -1,7 +1,7 @@
 /** Files that a module took or left: to be saved, and pictures to be seen. */
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
-import type { ModuleJson } from '../io/http/run-views.ts';
+import type { ModuleJson } from '../io/http/views/runs.ts';
 import { ask, get } from './api.ts';
 import { amount, bytes } from './words.ts';
 

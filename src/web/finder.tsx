@@ -2,8 +2,8 @@
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
-import type { RunListJson } from '../io/http/run-list-views.ts';
-import type { RunSummaryJson } from '../io/http/run-views.ts';
+import type { RunListJson } from '../io/http/views/run-lists.ts';
+import type { RunSummaryJson } from '../io/http/views/runs.ts';
 import { ask } from './api.ts';
 import { nodes, runs } from './cluster.ts';
 import { overlay } from './keys.ts';

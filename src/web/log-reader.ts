@@ -1,6 +1,6 @@
 /** Reads a log as somebody looks at it: from its end, or around a place, and further where one scrolls to. */
 import { signal } from '@preact/signals';
-import type { LogEventJson, LogHitsJson } from '../io/http/event-views.ts';
+import type { LogEventJson, LogHitsJson } from '../io/http/views/events.ts';
 import { ask, Refusal } from './api.ts';
 import { EventParser } from './event-parser.ts';
 import { followEvents } from './event-stream.ts';

@@ -1,7 +1,7 @@
 /** Search in a whole log, on the node: the page holds only the part that is read. */
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
-import type { LogHitsJson } from '../io/http/event-views.ts';
+import type { LogHitsJson } from '../io/http/views/events.ts';
 import type { LogReader } from './log-reader.ts';
 import { query, setQuery } from './route.ts';
 import { amount, grouped } from './words.ts';

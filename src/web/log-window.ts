@@ -2,7 +2,7 @@
  * A part of what a module printed, in lines with their places: it grows at both ends, and lets go of what is far from where
  * one reads, so that a log of any length takes the same room. Pure.
  */
-import type { LogEventJson } from '../io/http/event-views.ts';
+import type { LogEventJson } from '../io/http/views/events.ts';
 import { utf8Length } from '../core/lib/json-text.ts';
 import { lastWritten } from '../core/lib/seen-text.ts';
 

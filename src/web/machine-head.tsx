@@ -1,5 +1,5 @@
 /** Who a machine is, and how it is. */
-import type { NodeListJson } from '../io/http/cluster-views.ts';
+import type { NodeListJson } from '../io/http/views/cluster.ts';
 import { duration } from './words.ts';
 
 export type Machine = NodeListJson['nodes'][number];

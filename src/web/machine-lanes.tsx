@@ -1,7 +1,7 @@
 /** The machines over the last ten minutes: what ran there, when they idled, who led. */
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import { useSignal } from '@preact/signals';
-import type { ActivityJson } from '../io/http/cluster-views.ts';
+import type { ActivityJson } from '../io/http/views/cluster.ts';
 import { useAnswer } from './answer.ts';
 import { paints } from './canvas.ts';
 import { nodes } from './cluster.ts';

@@ -1,7 +1,7 @@
 /** The machines: what sits on each, what is wrong with it, and what its loss would mean. */
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
-import type { NodeLossJson } from '../io/http/cluster-views.ts';
+import type { NodeLossJson } from '../io/http/views/cluster.ts';
 import { AddMachine } from './add-machine.tsx';
 import { get } from './api.ts';
 import { nodes, runs, status } from './cluster.ts';

@@ -1,7 +1,7 @@
 /** What somebody has to do something about, each with what helps. */
 import { signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
-import type { RunSummaryJson } from '../io/http/run-views.ts';
+import type { RunSummaryJson } from '../io/http/views/runs.ts';
 import { useAnswer } from './answer.ts';
 import { nodes, now, runs, status } from './cluster.ts';
 import { isHere } from './machine-head.tsx';

@@ -4,8 +4,8 @@ import type {
   PipelineCheckJson,
   PipelineParamJson,
   PipelineProblemJson,
-} from '../io/http/pipeline-views.ts';
-import type { RunPipelineJson } from '../io/http/spec-views.ts';
+} from '../io/http/views/pipelines.ts';
+import type { RunPipelineJson } from '../io/http/views/specs.ts';
 import { shellFile } from '../core/lib/shell-word.ts';
 import { decodeText } from '../pipeline/text/decode-text.ts';
 import { get, Refusal, tell } from './api.ts';

@@ -1,6 +1,6 @@
 /** A new run: its pipeline, its parameters, and what would become of it. */
 import { useEffect } from 'preact/hooks';
-import type { PipelineCheckJson } from '../io/http/pipeline-views.ts';
+import type { PipelineCheckJson } from '../io/http/views/pipelines.ts';
 import { Ahead } from './ahead.tsx';
 import { runs } from './cluster.ts';
 import { Editor } from './editor.tsx';

@@ -1,5 +1,5 @@
 /** The first view: what needs somebody, what runs, which machines there are. */
-import type { RunSummaryJson } from '../io/http/run-views.ts';
+import type { RunSummaryJson } from '../io/http/views/runs.ts';
 import { now, runs } from './cluster.ts';
 import { late } from './late.tsx';
 import { Badge, Bar, countsOf, Left, Link, Reason, stateOfRun } from './parts.tsx';

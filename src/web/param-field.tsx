@@ -1,5 +1,5 @@
 /** A parameter of a pipeline as a field of a form. */
-import type { PipelineParamJson } from '../io/http/pipeline-views.ts';
+import type { PipelineParamJson } from '../io/http/views/pipelines.ts';
 import { chooseFiles, refused, setValue, values } from './new-run-model.ts';
 import { Worded } from './parts.tsx';
 import type { SentFiles } from './sent-files.ts';

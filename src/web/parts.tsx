@@ -1,6 +1,6 @@
 /** Small parts that all views are made of. */
 import type { ComponentChildren } from 'preact';
-import type { RunSummaryJson } from '../io/http/run-views.ts';
+import type { RunSummaryJson } from '../io/http/views/runs.ts';
 import { useAnswer } from './answer.ts';
 import { follow } from './route.ts';
 import type { State } from './run-model.ts';

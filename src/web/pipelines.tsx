@@ -1,7 +1,7 @@
 /** How each pipeline fared lately: a bar for each of its last runs. */
 import { effect, useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
-import type { RunGroupJson, RunListJson } from '../io/http/run-list-views.ts';
+import type { RunGroupJson, RunListJson } from '../io/http/views/run-lists.ts';
 import { ask } from './api.ts';
 import { now, runs } from './cluster.ts';
 import { follow, query, setQuery } from './route.ts';

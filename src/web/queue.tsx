@@ -1,7 +1,7 @@
 /** The queue of the whole cluster: who waits for what, and who holds what others wait for. */
 import { useSignal } from '@preact/signals';
 import type { TargetedSubmitEvent } from 'preact';
-import type { QueueExplanationJson, QueueJson } from '../io/http/queue-views.ts';
+import type { QueueExplanationJson, QueueJson } from '../io/http/views/queue.ts';
 import { useAnswer } from './answer.ts';
 import { now } from './cluster.ts';
 import { Link, Worded } from './parts.tsx';

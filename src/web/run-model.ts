@@ -1,6 +1,6 @@
 /** A run as the page holds it: columns of the node, kept up to date by its events. Pure, so that it is tested without a browser. */
-import type { RunEventJson, RunProgressJson } from '../io/http/event-views.ts';
-import type { RunTableJson } from '../io/http/run-views.ts';
+import type { RunEventJson, RunProgressJson } from '../io/http/views/events.ts';
+import type { RunTableJson } from '../io/http/views/runs.ts';
 
 export type Phase = RunTableJson['modules']['phase'][number];
 type Terms = NonNullable<RunTableJson['terms']>[number];

@@ -1,7 +1,7 @@
 /** The runs that are looked for: as many pages as were scrolled to, kept up to date. */
 import { effect, signal, type ReadonlySignal } from '@preact/signals';
-import type { RunListJson } from '../io/http/run-list-views.ts';
-import type { RunSummaryJson } from '../io/http/run-views.ts';
+import type { RunListJson } from '../io/http/views/run-lists.ts';
+import type { RunSummaryJson } from '../io/http/views/runs.ts';
 import { ask, nodeNow } from './api.ts';
 import { runs as newest } from './cluster.ts';
 

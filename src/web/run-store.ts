@@ -1,7 +1,7 @@
 /** The run that is looked at: asked for once, then kept up to date by its events. */
 import { effect, signal } from '@preact/signals';
-import type { RunEventJson } from '../io/http/event-views.ts';
-import type { RunTableJson } from '../io/http/run-views.ts';
+import type { RunEventJson } from '../io/http/views/events.ts';
+import type { RunTableJson } from '../io/http/views/runs.ts';
 import { get, Refusal } from './api.ts';
 import { now } from './cluster.ts';
 import { followEvents } from './event-stream.ts';

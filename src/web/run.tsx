@@ -1,7 +1,7 @@
 /** A run: how far it is, what failed and with which words, every module. */
 import { signal } from '@preact/signals';
 import { useLayoutEffect, useMemo } from 'preact/hooks';
-import type { RunSummaryJson } from '../io/http/run-views.ts';
+import type { RunSummaryJson } from '../io/http/views/runs.ts';
 import { useAnswer } from './answer.ts';
 import { now } from './cluster.ts';
 import { Lines } from './log-lines.tsx';

@@ -1,6 +1,6 @@
 /** All runs: how each pipeline fared lately, and a list that can be searched. */
 import { useEffect, useMemo } from 'preact/hooks';
-import type { RunSummaryJson } from '../io/http/run-views.ts';
+import type { RunSummaryJson } from '../io/http/views/runs.ts';
 import { now } from './cluster.ts';
 import { LongList } from './long-list.tsx';
 import { Badge, Link, stateOfRun } from './parts.tsx';

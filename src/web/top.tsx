@@ -1,5 +1,5 @@
 /** The line on top of every view: whether the cluster is well, or what it lacks. */
-import type { StatusJson } from '../io/http/cluster-views.ts';
+import type { StatusJson } from '../io/http/views/cluster.ts';
 import { isSilent, nodes, now, silentSince, status } from './cluster.ts';
 import { overlay } from './keys.ts';
 import { pages } from './pages.ts';

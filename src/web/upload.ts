@@ -1,6 +1,6 @@
 /** Files that go to the node. What a broken connection leaves out is sent when the node answers again. */
 import { ask, Refusal, refusalOf } from './api.ts';
-import type { ProblemJson } from '../io/http/view-parts.ts';
+import type { ProblemJson } from '../io/http/views/common.ts';
 
 const RETRY_MS = 1000;
 /** Without any byte more for so long an upload is given up. */

@@ -1,5 +1,5 @@
 /** How the page says things: times, sizes, states. */
-import type { RunSummaryJson } from '../io/http/run-views.ts';
+import type { RunSummaryJson } from '../io/http/views/runs.ts';
 import type { State } from './run-model.ts';
 
 /** State is always a sign, a word and a colour. */

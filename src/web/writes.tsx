@@ -1,7 +1,7 @@
 /** Sends writes so that repeating one is harmless, and shows the warning of a write during a partition. */
 import { signal } from '@preact/signals';
 import { uuidV7 } from '../core/lib/uuid-v7.ts';
-import type { WarningJson } from '../io/http/view-parts.ts';
+import type { WarningJson } from '../io/http/views/common.ts';
 import { nodeNow, Refusal, tell } from './api.ts';
 
 /** A click after this long is a new request, because somebody may have undone the first one. */

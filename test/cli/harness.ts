@@ -7,7 +7,7 @@ import type { TestContext } from 'node:test';
 import type { CliIo, StopSignal } from '../../src/cli/io.ts';
 import { main } from '../../src/cli/main.ts';
 import type { Json } from '../../src/core/cell/spec/types.ts';
-import { listenHttp, type HttpListener } from '../../src/io/http/listen.ts';
+import { listenHttp, type HttpListener } from '../../src/io/http/server/listen.ts';
 import { socketPathOf } from '../../src/io/paths.ts';
 import type { StartNode } from '../../src/io/running-node.ts';
 import type { Note } from '../../src/ports/observer.ts';

@@ -13,7 +13,7 @@ import { Readable } from 'node:stream';
 import test, { type TestContext } from 'node:test';
 import { belowPattern, folderBelowPattern, ResultNames } from '../../src/cli/result-names.ts';
 import type { FilesRef, RunSpec } from '../../src/core/cell/spec/types.ts';
-import type { ModuleJson } from '../../src/io/http/run-views.ts';
+import type { ModuleJson } from '../../src/io/http/views/runs.ts';
 import type { FakeNode } from '../support/fake-node.ts';
 import { sharedBlobs } from '../support/node-blobs.ts';
 import { TestBed, type CliResult } from './harness.ts';

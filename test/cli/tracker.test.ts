@@ -5,8 +5,8 @@ import * as fc from 'fast-check';
 import { painter } from '../../src/cli/format.ts';
 import { liveBlock, transitionLine } from '../../src/cli/render.ts';
 import { RunTracker } from '../../src/cli/tracker.ts';
-import { presentEvent, type RunEventJson } from '../../src/io/http/event-views.ts';
-import { type ModuleJson, presentRun, type RunJson } from '../../src/io/http/run-views.ts';
+import { presentEvent, type RunEventJson } from '../../src/io/http/views/events.ts';
+import { type ModuleJson, presentRun, type RunJson } from '../../src/io/http/views/runs.ts';
 import { FAKE_START, FakeNode, fakeSpec } from '../support/fake-node.ts';
 
 async function finishedRun() {

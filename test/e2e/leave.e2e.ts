@@ -1,6 +1,6 @@
 /** Nodes that are given no more work, and nodes that go in good order, until nobody is left. */
 import assert from 'node:assert/strict';
-import type { NodeListJson } from '../../src/io/http/cluster-views.ts';
+import type { NodeListJson } from '../../src/io/http/views/cluster.ts';
 import { runCli } from './support/cli.ts';
 import { HeldRun, lossesOf } from './support/held-run.ts';
 import { readLedger } from './support/ledger.ts';

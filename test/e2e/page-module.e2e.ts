@@ -1,7 +1,7 @@
 /** A module on the page: what it printed, what it was told, what it left, and the run once more with other values. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
-import type { AcceptedJson, ModuleJson } from '../../src/io/http/run-views.ts';
+import type { AcceptedJson, ModuleJson } from '../../src/io/http/views/runs.ts';
 import { assertAccessible, assertFits, noBrowser, openPage } from './support/browser.ts';
 import { scenario } from './support/scenario.ts';
 import type { TestNode } from './support/test-node.ts';

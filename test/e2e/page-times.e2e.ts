@@ -1,7 +1,7 @@
 /** What happened when, over HTTP and on the page: executions of a module, machines that come and go, who led. */
 import assert from 'node:assert/strict';
-import type { ClusterEventJson, RunEventJson } from '../../src/io/http/event-views.ts';
-import type { ModuleExecutionsJson } from '../../src/io/http/run-views.ts';
+import type { ClusterEventJson, RunEventJson } from '../../src/io/http/views/events.ts';
+import type { ModuleExecutionsJson } from '../../src/io/http/views/runs.ts';
 import { EventParser, type StreamEvent } from '../../src/web/event-parser.ts';
 import { assertAccessible, noBrowser, openPage } from './support/browser.ts';
 import { scenario } from './support/scenario.ts';

@@ -1,7 +1,7 @@
 /** The page in a real browser, on real nodes: what somebody sees who opens it while things go wrong. */
 import assert from 'node:assert/strict';
-import type { ModuleJson } from '../../src/io/http/run-views.ts';
-import type { RunListJson } from '../../src/io/http/run-list-views.ts';
+import type { ModuleJson } from '../../src/io/http/views/runs.ts';
+import type { RunListJson } from '../../src/io/http/views/run-lists.ts';
 import { assertAccessible, assertFits, noBrowser, openPage } from './support/browser.ts';
 import { scenario } from './support/scenario.ts';
 import type { TestNode } from './support/test-node.ts';

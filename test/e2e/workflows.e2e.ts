@@ -10,7 +10,7 @@ import {
 } from 'node:fs';
 import { basename, join } from 'node:path';
 import { parse, stringify } from 'yaml';
-import type { RunJson } from '../../src/io/http/run-views.ts';
+import type { RunJson } from '../../src/io/http/views/runs.ts';
 import { importPipeline } from '../../src/pipeline/import/foreign.ts';
 import { runCli } from './support/cli.ts';
 import { scenario } from './support/scenario.ts';

@@ -1,8 +1,8 @@
 /** What the page knows of a run: the node's columns, and what events change in them. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { RunEventJson } from '../../src/io/http/event-views.ts';
-import type { RunTableJson } from '../../src/io/http/run-views.ts';
+import type { RunEventJson } from '../../src/io/http/views/events.ts';
+import type { RunTableJson } from '../../src/io/http/views/runs.ts';
 import { RunModel } from '../../src/web/run-model.ts';
 
 const submittedAt = '2026-03-01T12:00:00.000Z';

@@ -15,9 +15,9 @@ import type {
   PipelineCheckJson,
   PipelineParamJson,
   PipelineProblemJson,
-} from '../http/pipeline-views.ts';
-import { checked } from '../http/problem.ts';
-import { pipelineBodySchema } from '../http/schemas.ts';
+} from '../http/views/pipelines.ts';
+import { checked } from '../http/server/problem.ts';
+import { pipelineBodySchema } from '../http/server/schemas.ts';
 import { checkSize } from './check-size.ts';
 import { loadText, type SubmissionPlace } from './compile-text.ts';
 import { CHECKED_STEPS_MAX, CHECKED_NAMES_MAX, CHECKED_PLAYED_MAX } from './limits.ts';

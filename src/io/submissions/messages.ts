@@ -2,7 +2,7 @@
 import type { OfferedNode } from '../../core/plan/explain/unplaceable.ts';
 import { errorCodes, isSkeinError, SkeinError, type ErrorCode } from '../../errors.ts';
 import type { EncodedSpec } from '../../protocol/spec-codec.ts';
-import type { PipelineCheckJson } from '../http/pipeline-views.ts';
+import type { PipelineCheckJson } from '../http/views/pipelines.ts';
 import type { SubmissionPlace } from './compile-text.ts';
 
 export type ToThread =

@@ -15,7 +15,7 @@ import {
 } from '../../core/plan/preview/dry-run.ts';
 import { skippedAhead } from '../../core/plan/preview/predicted-skips.ts';
 import { assumedTools, withoutTools } from '../capabilities/assumed-tools.ts';
-import type { RunJson } from '../http/run-views.ts';
+import type { RunJson } from '../http/views/runs.ts';
 
 interface PlayedNode {
   readonly name: string;

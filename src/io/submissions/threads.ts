@@ -4,7 +4,7 @@ import { SkeinError } from '../../errors.ts';
 import type { OfferedNode } from '../../core/plan/explain/unplaceable.ts';
 import type { EncodedSpec } from '../../protocol/spec-codec.ts';
 import { programPath } from '../../programs.ts';
-import type { PipelineCheckJson } from '../http/pipeline-views.ts';
+import type { PipelineCheckJson } from '../http/views/pipelines.ts';
 import { TOO_LARGE_HINT } from './check-size.ts';
 import type { SubmissionPlace } from './compile-text.ts';
 import {

@@ -1,7 +1,7 @@
 /** The cluster that somebody has, with what is left of its runs, as the simulator plays it. Pure. */
 import type { Step as Simulated, Works } from '../../../sim/browser/works.ts';
-import type { NodeListJson } from '../../io/http/cluster-views.ts';
-import type { RunTableJson } from '../../io/http/run-views.ts';
+import type { NodeListJson } from '../../io/http/views/cluster.ts';
+import type { RunTableJson } from '../../io/http/views/runs.ts';
 import { RunModel, stateOf } from '../run-model.ts';
 import { inOrder, stepsOf, sumOf } from '../steps.ts';
 import { amount } from '../words.ts';

@@ -3,7 +3,7 @@
  * that the modules wrote, and what the API of every node says.
  */
 import assert from 'node:assert/strict';
-import type { RunJson } from '../../../src/io/http/run-views.ts';
+import type { RunJson } from '../../../src/io/http/views/runs.ts';
 import {
   agreement,
   readOfflineLog,

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
-import { hasAlready, partOf } from '../../../src/io/http/conditions.ts';
+import { hasAlready, partOf } from '../../../src/io/http/server/conditional-requests.ts';
 
 const tag = '"a"';
 const part = (range: string, size = 100): unknown => partOf({ range }, tag, size);

@@ -1,7 +1,7 @@
 /** Who may talk to the API: DNS rebinding, foreign pages, tokens. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { hostName, isAllowedHost } from '../../../src/io/http/guard.ts';
+import { hostName, isAllowedHost } from '../../../src/io/http/auth/guard.ts';
 import { fakeSpec } from '../../support/fake-node.ts';
 import { testServer } from './support.ts';
 

@@ -4,7 +4,7 @@ import test from 'node:test';
 import * as fc from 'fast-check';
 import { cutMark } from '../../../src/core/lib/log-mark.ts';
 import { LOG_HITS_MAX } from '../../../src/io/http/limits.ts';
-import { findInLog } from '../../../src/io/http/log-hits.ts';
+import { findInLog } from '../../../src/io/http/routes/log-search.ts';
 import type { LogEvent } from '../../../src/runtime/api.ts';
 
 /** In pieces of so many bytes. */

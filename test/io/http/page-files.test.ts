@@ -4,7 +4,7 @@ import { rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'node:test';
 import fastify from 'fastify';
-import { pageRoutes } from '../../../src/io/http/page-files.ts';
+import { pageRoutes } from '../../../src/io/http/server/web-files.ts';
 import { folderWith } from '../../pipeline/helpers.ts';
 
 test('who asks while the package is being updated gets the new page a moment later', async (t) => {

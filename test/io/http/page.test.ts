@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import test, { after } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { pipelineCheckSchema } from '../../../src/io/http/pipeline-views.ts';
-import { moduleSchema, runTableSchema } from '../../../src/io/http/run-views.ts';
-import { Sessions, type LoginLinkJson } from '../../../src/io/http/sessions.ts';
+import { pipelineCheckSchema } from '../../../src/io/http/views/pipelines.ts';
+import { moduleSchema, runTableSchema } from '../../../src/io/http/views/runs.ts';
+import { Sessions, type LoginLinkJson } from '../../../src/io/http/auth/sessions.ts';
 import { fakeSpec } from '../../support/fake-node.ts';
 import { testServer } from './support.ts';
 

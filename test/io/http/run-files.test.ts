@@ -1,7 +1,7 @@
 /** All files of a run as one archive: where they lie in it, whatever they are called. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { blobStoredSchema } from '../../../src/io/http/blob-views.ts';
+import { blobStoredSchema } from '../../../src/io/http/views/blobs.ts';
 import type { Cid } from '../../../src/core/lib/ids.ts';
 import { fakeSpec } from '../../support/fake-node.ts';
 import { testServer } from './support.ts';

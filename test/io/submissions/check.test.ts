@@ -6,7 +6,7 @@ import { isSkeinError } from '../../../src/errors.ts';
 import {
   pipelineCheckSchema,
   type PipelineCheckJson,
-} from '../../../src/io/http/pipeline-views.ts';
+} from '../../../src/io/http/views/pipelines.ts';
 import { checkPipelineText } from '../../../src/io/submissions/check.ts';
 import { SubmissionThreads } from '../../../src/io/submissions/threads.ts';
 import type { BlobPlace } from '../../../src/pipeline/files/param-files.ts';

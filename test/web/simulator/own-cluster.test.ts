@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { decodeStory } from '../../../sim/browser/address.ts';
 import { Session } from '../../../sim/browser/session.ts';
-import type { NodeListJson } from '../../../src/io/http/cluster-views.ts';
+import type { NodeListJson } from '../../../src/io/http/views/cluster.ts';
 import { ownCluster } from '../../../src/web/simulator/own-cluster.ts';
 import { packWorks, unpackWorks } from '../../../src/web/simulator/packed-works.ts';
 import { submittedAt, tableOf, type TestModule } from '../support/run.ts';

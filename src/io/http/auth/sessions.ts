@@ -1,0 +1,144 @@
+/**
+ * Browsers that have shown the token: they can neither send it with a stream of events nor with a download, but send a cookie
+ * with both. Sessions are in memory, so they end with the node.
+ */
+import { randomBytes } from 'node:crypto';
+import type { Socket } from 'node:net';
+import type { FastifyInstance } from 'fastify';
+import * as z from 'zod';
+import { SkeinError } from '../../../errors.ts';
+import { isToken } from './guard.ts';
+import { LOGIN_BODY_BYTES_MAX } from '../limits.ts';
+import { route, verbs } from '../server/route.ts';
+
+/** Half a day: whoever watches the machines of a working day logs in once. */
+const SESSION_S = 12 * 3600;
+const SESSIONS_MAX = 1000;
+/** How long a link to log in is valid: until somebody has sent it, and no longer. */
+const LINK_MS = 60_000;
+const LINKS_MAX = 100;
+
+interface Session {
+  readonly until: number;
+  /** System user at the other end of a connection within this machine; undefined where that is not known. */
+  readonly user: number | undefined;
+}
+
+export class Sessions {
+  readonly #cookie: string;
+  readonly #now: () => number;
+  readonly #sessions = new Map<string, Session>();
+  /** Until when each link is valid. */
+  readonly #links = new Map<string, number>();
+
+  /** @param node tells nodes on one host apart: a browser sends its cookies to all ports. @param now in ms. */
+  constructor(node: string, now: () => number) {
+    this.#cookie = `skein-${node.slice(-8)}`;
+    this.#now = now;
+  }
+
+  /** @returns what stands for the token once. */
+  newLink(): string {
+    const login = randomBytes(24).toString('base64url');
+    this.#links.set(login, this.#now() + LINK_MS);
+    const [oldest = ''] = this.#links.keys();
+    if (this.#links.size > LINKS_MAX) this.#links.delete(oldest);
+    return login;
+  }
+
+  takeLink(login: string): boolean {
+    const until = this.#links.get(login) ?? 0;
+    this.#links.delete(login);
+    return until > this.#now();
+  }
+
+  /** @returns the `Set-Cookie` header of a new session. */
+  begin(user: number | undefined): string {
+    const id = randomBytes(24).toString('base64url');
+    this.#sessions.set(id, { until: this.#now() + SESSION_S * 1000, user });
+    const [oldest = ''] = this.#sessions.keys();
+    if (this.#sessions.size > SESSIONS_MAX) this.#sessions.delete(oldest);
+    return `${this.#cookie}=${id}; Path=/; Max-Age=${SESSION_S}; HttpOnly; SameSite=Strict`;
+  }
+
+  /**
+   * A server of somebody else on this host may have been sent the cookie, too: so it counts only for the user who began the
+   * session.
+   */
+  holds(cookies: string | undefined, user: number | undefined): boolean {
+    const id = (cookies ?? '')
+      .split(/; */)
+      .find((cookie) => cookie.startsWith(`${this.#cookie}=`))
+      ?.slice(this.#cookie.length + 1);
+    const session = this.#sessions.get(id ?? '');
+    if (session === undefined) return false;
+    if (session.until > this.#now()) return session.user === user;
+    this.#sessions.delete(id!);
+    return false;
+  }
+}
+
+export interface SessionRouteInit {
+  readonly sessions: Sessions;
+  /** '' = none is needed. */
+  readonly token: string;
+  readonly userOf: (socket: Socket) => Promise<number | undefined>;
+  /** Where the page can be had, the nearest first. */
+  readonly pageUrls: () => readonly string[];
+}
+
+const loginLinkSchema = z
+  .strictObject({
+    login: z.string(),
+    validMs: z.number(),
+    urls: z
+      .array(z.string())
+      .meta({ description: 'Each with `/#login=LOGIN` behind it opens the page and logs in' }),
+  })
+  .meta({ id: 'LoginLink' });
+export type LoginLinkJson = z.infer<typeof loginLinkSchema>;
+
+export function sessionRoute(
+  app: FastifyInstance,
+  { sessions, token, userOf, pageUrls }: SessionRouteInit,
+): void {
+  route(
+    app,
+    'POST',
+    '/api/v1/session',
+    {
+      summary: 'Exchange the token, or the login of a link, for a cookie, as the page does',
+      isOpen: true,
+      bodyBytesMax: LOGIN_BODY_BYTES_MAX,
+      body: z.union([
+        z.strictObject({ token: z.string().max(1024) }),
+        z.strictObject({ login: z.string().max(100) }),
+      ]),
+      answer: z.strictObject({ isOpen: z.boolean() }),
+    },
+    async ({ body, request }, reply) => {
+      if ('login' in body && !sessions.takeLink(body.login))
+        throw new SkeinError(
+          'UNAUTHORISED',
+          'This link was used before, or is older than a minute',
+          { status: 403, hint: 'skein open --print prints another one.' },
+        );
+      if ('token' in body && token !== '' && !isToken(body.token, token))
+        throw new SkeinError('UNAUTHORISED', 'This is not the token of the node', { status: 403 });
+      reply.header('set-cookie', sessions.begin(await userOf(request.raw.socket)));
+      return { isOpen: true };
+    },
+  );
+  verbs(app, '/api/v1/session')(
+    'link',
+    {
+      summary: 'A login for somebody else, valid once and for a minute',
+      answer: loginLinkSchema,
+    },
+    (): LoginLinkJson => ({
+      login: sessions.newLink(),
+      validMs: LINK_MS,
+      urls: [...pageUrls()],
+    }),
+  );
+}

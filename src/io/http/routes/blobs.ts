@@ -1,0 +1,314 @@
+/** Blobs: upload, fetch from whoever has it, download, list, verify, remove. What is listed and removed is this node's. */
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import * as z from 'zod';
+import { SkeinError } from '../../../errors.ts';
+import { checkedCid } from '../../../protocol/cid.ts';
+import { BLOB_BYTES_MAX } from '../../../protocol/limits.ts';
+import type { BlobProgress, NodeBlobs } from '../../blobs/node-blobs.ts';
+import type { Imported } from '../../blobs/import-file.ts';
+import type { UploadState } from '../../blobs/upload-sessions.ts';
+import { PACK_BYTES_MAX } from '../../blobs/pack.ts';
+import { folderName } from '../../run-folders.ts';
+import { filesBelow, sendArchive } from '../server/archive.ts';
+import { attachment } from '../server/attachment.ts';
+import { hasAlready, partOf } from '../server/conditional-requests.ts';
+import { abortOf } from '../server/abort-signal.ts';
+import { FETCH_WAIT_MS, REQUEST_TIMEOUT_MS } from '../limits.ts';
+import { checked } from '../server/problem.ts';
+import { route, verbs } from '../server/route.ts';
+import {
+  blobsQuerySchema,
+  contentQuerySchema,
+  fetchBodySchema,
+  filesQuerySchema,
+  gcBodySchema,
+  listBodySchema,
+  readBodySchema,
+  uploadKeySchema,
+  uploadQuerySchema,
+} from '../server/schemas.ts';
+import * as view from '../views/blobs.ts';
+
+export function blobRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
+  app.addContentTypeParser('application/octet-stream', (_request, payload, done) =>
+    done(null, payload),
+  );
+  route(
+    app,
+    'GET',
+    '/api/v1/blobs',
+    {
+      summary: 'Blobs on this node; `standing` asks the cell why each is kept',
+      query: blobsQuerySchema,
+      answer: view.blobListSchema,
+    },
+    async ({ query: { standing } }): Promise<view.BlobListJson> => {
+      const words = standing === 'true' ? await blobs.standings() : undefined;
+      const list = blobs.list();
+      return {
+        count: list.length,
+        bytes: list.reduce((sum, { size }) => sum + size, 0),
+        blobs: list.map((blob) => view.presentBlob(blob, words?.get(blob.cid) ?? null)),
+      };
+    },
+  );
+  verbs(app, '/api/v1/blobs')(
+    'gc',
+    {
+      summary: 'Remove what no run needs any more',
+      body: gcBodySchema,
+      answer: view.blobSweepSchema,
+    },
+    async ({ body }) => {
+      const { dryRun = false } = body ?? {};
+      return view.presentSweep(await blobs.gc(dryRun), dryRun);
+    },
+  );
+  uploadRoutes(app, blobs);
+  packRoutes(app, blobs);
+  oneBlobRoutes(app, blobs);
+  oneBlobVerbs(app, blobs);
+}
+
+function uploadRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
+  route(
+    app,
+    'POST',
+    '/api/v1/blobs',
+    {
+      summary:
+        'Store a file, whose bytes are the body; with `upload` the rest of one whose connection broke',
+      query: uploadQuerySchema,
+      body: 'bytes',
+      bodyBytesMax: BLOB_BYTES_MAX,
+      answer: view.blobStoredSchema,
+      status: 201,
+    },
+    async ({ query: { upload, offset }, body }, reply): Promise<Imported> => {
+      const imported =
+        upload === undefined
+          ? await blobs.put(body)
+          : await blobs.uploads.put(upload, offset, body);
+      reply.header('location', `/api/v1/blobs/${imported.cid}`);
+      return imported;
+    },
+  );
+  route(
+    app,
+    'GET',
+    '/api/v1/uploads/:upload',
+    {
+      summary:
+        'How much has come of a file whose connection broke, and where to go on; what still comes is given up',
+      answer: view.uploadStateSchema,
+    },
+    ({ params: { upload } }): Promise<UploadState> =>
+      blobs.uploads.state(checked(uploadKeySchema, upload, 'The name of the upload')),
+  );
+}
+
+/** Two colons are one in the path. */
+function packRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
+  route(
+    app,
+    'POST',
+    '/api/v1/blobs::pack',
+    {
+      summary: 'Store many small files, each behind four bytes with its length (big-endian)',
+      body: 'bytes',
+      bodyBytesMax: PACK_BYTES_MAX,
+      answer: view.blobPackSchema,
+      status: 201,
+    },
+    async ({ body }): Promise<view.BlobPackJson> => ({ blobs: await blobs.putPack(body) }),
+  );
+  route(
+    app,
+    'POST',
+    '/api/v1/blobs::list',
+    {
+      summary:
+        'Store a list of files that are on this node: a value for a parameter of type `files`',
+      body: listBodySchema,
+      answer: view.blobStoredSchema,
+      status: 201,
+    },
+    ({ body: { files } }): Promise<Imported> => blobs.putList(files),
+  );
+  route(
+    app,
+    'POST',
+    '/api/v1/blobs::missing',
+    {
+      summary: 'Which of these blobs the node does not have',
+      body: readBodySchema,
+      answer: view.blobMissingSchema,
+    },
+    ({ body: { cids } }): view.BlobMissingJson => ({ cids: blobs.missing(cids) }),
+  );
+  route(
+    app,
+    'POST',
+    '/api/v1/blobs::read',
+    {
+      summary:
+        'The bytes of many small files, each behind four bytes with its length (big-endian), fetched from other nodes first if need be',
+      body: readBodySchema,
+      answer: 'bytes',
+    },
+    async ({ body: { cids } }, reply) =>
+      reply
+        .type('application/octet-stream')
+        .send(Buffer.from((await blobs.readPack(cids, abortOf(reply))).buffer)),
+  );
+}
+
+function oneBlobRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
+  route(
+    app,
+    'GET',
+    '/api/v1/blobs/:cid',
+    { summary: 'How much of a blob is on this node', answer: view.blobProgressSchema },
+    ({ params }): BlobProgress => blobs.progress(params.cid),
+  );
+  route(
+    app,
+    'GET',
+    '/api/v1/blobs/:cid/content',
+    {
+      summary:
+        'The bytes, fetched from other nodes first if need be; with `Range` a part of them (206)',
+      query: contentQuerySchema,
+      headers: { Range: z.string(), 'If-Range': z.string(), 'If-None-Match': z.string() },
+      answer: 'bytes',
+    },
+    ({ params: { cid }, query: { name = '', as, details }, request }, reply) => {
+      if (as === undefined) {
+        reply.header('content-disposition', attachment(name));
+        return sendContent(blobs, cid, request, reply);
+      }
+      const ref = { kind: 'tree', cid: checkedCid(cid).cid, name: '', size: 0, count: 0 } as const;
+      const tree =
+        details === undefined
+          ? ref
+          : { ...ref, details: { cid: checkedCid(details).cid, digest: '' } };
+      const folder = name === '' ? 'files' : folderName(name);
+      return sendArchive(reply, blobs, folder, (signal) => filesBelow(folder, tree, blobs, signal));
+    },
+  );
+  route(
+    app,
+    'GET',
+    '/api/v1/blobs/:cid/files',
+    {
+      summary: 'The files that a blob lists, if it is a list of files',
+      query: filesQuerySchema,
+      answer: view.blobFilesSchema,
+    },
+    async ({ params, query: { details } }, reply): Promise<view.BlobFilesJson> => {
+      const signal = abortOf(reply);
+      const list = await blobs.files(params.cid, signal);
+      if (details === undefined) return { count: list.length, files: list };
+      const { files, folders } = await blobs.tree(list, details, signal);
+      return { count: files.length, files: [...files], folders: [...folders] };
+    },
+  );
+  route(
+    app,
+    'DELETE',
+    '/api/v1/blobs/:cid',
+    { summary: 'Remove the copy on this node', answer: 'nothing', status: 204 },
+    async ({ params }, reply) => {
+      await blobs.remove(params.cid);
+      return reply.send();
+    },
+  );
+}
+
+async function sendContent(
+  blobs: NodeBlobs,
+  name: string,
+  { headers, method }: FastifyRequest,
+  reply: FastifyReply,
+): Promise<FastifyReply> {
+  const { cid } = checkedCid(name);
+  // The name says what the bytes are: whoever has them never needs to ask again.
+  const tag = `"${cid}"`;
+  reply.header('etag', tag).header('cache-control', 'private, no-cache');
+  if (hasAlready(headers, tag)) return reply.code(304).send();
+  const { size } = await blobs.fetch(cid, { signal: abortOf(reply) });
+  const part = method === 'HEAD' ? 'whole' : partOf(headers, tag, size);
+  if (part === 'none')
+    throw new SkeinError('REQUEST_INVALID', `The file has ${size} bytes, and none of this range`, {
+      status: 416,
+      headers: { 'content-range': `bytes */${size}` },
+    });
+  reply.type('application/octet-stream').header('accept-ranges', 'bytes');
+  if (part === 'whole')
+    return reply
+      .header('content-length', size)
+      .send(method === 'HEAD' ? null : blobs.read(cid, 0, size));
+  const { from, to } = part;
+  return reply
+    .code(206)
+    .header('content-length', to - from)
+    .header('content-range', `bytes ${from}-${to - 1}/${size}`)
+    .send(blobs.read(cid, from, to));
+}
+
+function oneBlobVerbs(app: FastifyInstance, blobs: NodeBlobs): void {
+  const verb = verbs(app, '/api/v1/blobs/:cid');
+  verb(
+    'fetch',
+    {
+      summary: 'Bring a blob to this node; 202 while it is on its way',
+      body: fetchBodySchema,
+      answer: view.blobProgressSchema,
+    },
+    async ({ params, body }, reply): Promise<BlobProgress> => {
+      const { waitMs = FETCH_WAIT_MS } = body ?? {};
+      const progress = await blobs.fetch(params.cid, { waitMs, signal: abortOf(reply) });
+      reply.code(progress.whole ? 200 : 202);
+      return progress;
+    },
+  );
+  verb(
+    'verify',
+    {
+      summary: 'Compare every digest; a damaged copy is removed',
+      answer: view.blobVerifiedSchema,
+    },
+    async ({ params: { cid } }): Promise<view.BlobVerifiedJson> => ({
+      cid,
+      fits: await blobs.verify(cid),
+    }),
+  );
+  for (const [word, summary] of [
+    ['pin', 'Keep the copy on this node whatever happens'],
+    ['unpin', 'Keep it as any other'],
+  ] as const)
+    verb(
+      word,
+      { summary, answer: view.blobPinnedSchema },
+      async ({ params }): Promise<view.BlobPinnedJson> => {
+        const { cid, pinned } = await blobs.pin(params.cid, word === 'pin');
+        return { cid, pinned };
+      },
+    );
+}
+
+/** Every other body has REQUEST_TIMEOUT_MS to come in whole: nobody can hold connections open with half a request. */
+export function acceptLongBodies(app: FastifyInstance): void {
+  app.addHook('onRequest', async (request) => {
+    const { raw } = request;
+    const { 'content-length': length, 'transfer-encoding': coding } = raw.headers;
+    if (raw.complete || ((length === undefined || length === '0') && coding === undefined)) return;
+    const isLong = request.routeOptions.config.longBody === true;
+    let seen = raw.socket.bytesRead;
+    const timer = setInterval(() => {
+      if (!isLong || raw.socket.bytesRead === seen) raw.destroy();
+      seen = raw.socket.bytesRead;
+    }, REQUEST_TIMEOUT_MS).unref();
+    for (const event of ['end', 'close'] as const) raw.once(event, () => clearInterval(timer));
+  });
+}

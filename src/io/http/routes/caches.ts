@@ -1,0 +1,67 @@
+/** Folders that runs keep for later ones, by key: those of all nodes that answer. */
+import type { FastifyInstance } from 'fastify';
+import * as z from 'zod';
+import { CACHE_KEY_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
+import { KEYS_ASKED_MAX } from '../../../protocol/limits.ts';
+import type { CacheView, NodeApi } from '../../../runtime/api.ts';
+import { route, verbs } from '../server/route.ts';
+import { count, time, timeText } from '../views/common.ts';
+
+const cacheListSchema = z
+  .strictObject({
+    count,
+    bytes: count,
+    caches: z.array(
+      z.strictObject({
+        key: z.string(),
+        about: z.string().meta({ description: 'Where it can be used, and its paths' }),
+        size: count.meta({ description: 'As it is stored, compressed' }),
+        keptAt: time,
+        nodes: z.array(z.string()).meta({ description: 'Names of those that have it' }),
+      }),
+    ),
+  })
+  .meta({ id: 'CacheList', description: 'Newest first' });
+
+export type CacheListJson = z.infer<typeof cacheListSchema>;
+
+const keysBodySchema = z
+  .strictObject({
+    keys: z.array(z.string().min(1).max(CACHE_KEY_LENGTH_MAX)).min(1).max(KEYS_ASKED_MAX),
+  })
+  .meta({ examples: [{ keys: ['npm-1'] }] });
+
+export function cacheRoutes(app: FastifyInstance, api: NodeApi): void {
+  route(
+    app,
+    'GET',
+    '/api/v1/caches',
+    {
+      summary: 'Folders that runs keep for later ones, on all nodes',
+      answer: cacheListSchema,
+    },
+    async () => presentCaches(await api.caches()),
+  );
+  verbs(app, '/api/v1/caches')(
+    'remove',
+    {
+      summary:
+        'Remove what was kept under these keys from all nodes; the answer has what there was',
+      body: keysBodySchema,
+      answer: cacheListSchema,
+    },
+    async ({ body: { keys } }) => presentCaches(await api.removeCaches(keys)),
+  );
+}
+
+function presentCaches(caches: readonly CacheView[]): CacheListJson {
+  return {
+    count: caches.length,
+    bytes: caches.reduce((sum, { size }) => sum + size, 0),
+    caches: caches.map(({ keptAt, nodes, ...cache }) => ({
+      ...cache,
+      keptAt: timeText(keptAt),
+      nodes: [...nodes],
+    })),
+  };
+}

@@ -1,0 +1,258 @@
+/** The cluster: status, nodes, drain, health. */
+import type { FastifyInstance, FastifyRequest } from 'fastify';
+import { SkeinError } from '../../../errors.ts';
+import type { ClusterStatus, NodeApi, NodeView, WriteOptions } from '../../../runtime/api.ts';
+import { route, verbs } from '../server/route.ts';
+import { readyQuerySchema, vouchBodySchema } from '../server/schemas.ts';
+import * as view from '../views/cluster.ts';
+import { warningShape } from '../views/common.ts';
+import { keyHeader, keyOf, withWarning } from '../server/writes.ts';
+
+const drainedSchema = view.nodeViewSchema.extend(warningShape).meta({ id: 'NodeDrained' });
+
+/** Answered without a token, so that load balancers and container engines can probe them. */
+export const healthPaths: readonly string[] = [
+  '/livez',
+  '/readyz',
+  '/healthz',
+  '/health',
+  '/api/health',
+  '/api/v1/health',
+];
+
+const DAMAGED_LOG = 'the log of this node is damaged; run `skein status` on the node for details';
+
+interface ClusterRoutesInit {
+  readonly api: NodeApi;
+  /** Where HTTP listens, known only after it does. */
+  readonly httpUrl: () => string;
+  readonly joinCommands: () => readonly string[];
+  /** Whether a request to a path that needs no token would pass authentication. */
+  readonly isAdmitted: (request: FastifyRequest) => Promise<boolean>;
+}
+
+export function clusterRoutes(
+  app: FastifyInstance,
+  { api, httpUrl, joinCommands, isAdmitted }: ClusterRoutesInit,
+): void {
+  const listNodes = (): view.NodeListJson => {
+    const nodes = api.nodes().map(view.presentNode);
+    return { count: nodes.length, nodes };
+  };
+  route(
+    app,
+    'GET',
+    '/api/v1/status',
+    { summary: 'Leader, voters, how many losses can be taken now', answer: view.statusSchema },
+    () => view.presentStatus(api.status(), httpUrl()),
+  );
+  route(
+    app,
+    'GET',
+    '/api/v1/join',
+    {
+      summary: 'What to type on another machine, without the cluster key',
+      answer: view.joinSchema,
+    },
+    (): view.JoinJson => ({ commands: [...joinCommands()] }),
+  );
+  for (const [path, summary] of [
+    ['/api/v1/nodes', 'All known nodes'],
+    ['/api/workers', 'Alias of /api/v1/nodes'],
+  ] as const)
+    route(app, 'GET', path, { summary, answer: view.nodeListSchema }, listNodes);
+  route(
+    app,
+    'GET',
+    '/api/v1/nodes/:node',
+    {
+      summary: 'One node, by name, peer id or unique part of it',
+      answer: view.nodeViewSchema,
+    },
+    ({ params: { node } }) => view.presentNode(findNode(api.nodes(), node)),
+  );
+  route(
+    app,
+    'GET',
+    '/api/v1/nodes/:node/modules',
+    { summary: 'What a node executes now', answer: view.nodeWorkSchema },
+    async ({ params: { node } }) =>
+      view.presentNodeWork(await api.nodeWork(findNode(api.nodes(), node).nodeId)),
+  );
+  route(
+    app,
+    'GET',
+    '/api/v1/activity',
+    {
+      summary: 'What ran on which node in the last ten minutes, and who led',
+      answer: view.activitySchema,
+    },
+    async () => view.presentActivity(await api.activity()),
+  );
+  route(
+    app,
+    'GET',
+    '/api/v1/nodes/:node/history',
+    {
+      summary: 'Load, slots, memory and disk of a node in the last ten minutes',
+      answer: view.nodeHistorySchema,
+    },
+    ({ params: { node } }) =>
+      view.presentHistory(api.nodeHistory(findNode(api.nodes(), node).nodeId)),
+  );
+  route(
+    app,
+    'GET',
+    '/api/v1/nodes/:node/loss',
+    { summary: 'What would happen if a node were lost now', answer: view.nodeLossSchema },
+    async ({ params: { node } }) =>
+      view.presentLoss(await api.nodeLoss(findNode(api.nodes(), node).nodeId)),
+  );
+  writeRoutes(app, api, httpUrl);
+  healthRoutes(app, { api, isAdmitted });
+}
+
+function writeRoutes(app: FastifyInstance, api: NodeApi, httpUrl: () => string): void {
+  const verb = verbs(app, '/api/v1/nodes/:node');
+  const drain = async (
+    node: string,
+    on: boolean,
+    options: WriteOptions,
+  ): Promise<view.NodeJson> => {
+    const { nodeId } = findNode(api.nodes(), node);
+    await api.drain(nodeId, on, options);
+    return withWarning(api, view.presentNode(findNode(api.nodes(), nodeId)));
+  };
+  verb(
+    'drain',
+    { summary: 'Give the node no further modules', headers: keyHeader, answer: drainedSchema },
+    ({ params: { node }, headers }) => drain(node, true, keyOf(headers)),
+  );
+  verb(
+    'undrain',
+    { summary: 'Give the node modules again', headers: keyHeader, answer: drainedSchema },
+    ({ params: { node }, headers }) => drain(node, false, keyOf(headers)),
+  );
+  verb(
+    'vouch',
+    {
+      summary:
+        'Say that a node out of reach is off: what only one may execute waits for it no more',
+      headers: keyHeader,
+      body: vouchBodySchema,
+      answer: view.statusSchema,
+    },
+    async ({ params: { node }, headers, body }) => {
+      await api.vouch(node, body?.by ?? 'somebody', keyOf(headers));
+      return view.presentStatus(api.status(), httpUrl());
+    },
+  );
+  verbs(app, '/api/v1/cluster')(
+    'recover',
+    {
+      summary: 'Go on with all runs without those who are out of reach',
+      headers: keyHeader,
+      answer: view.statusSchema,
+    },
+    async ({ headers }) => {
+      await api.recoverCluster(keyOf(headers));
+      return view.presentStatus(api.status(), httpUrl());
+    },
+  );
+}
+
+function healthRoutes(
+  app: FastifyInstance,
+  { api, isAdmitted }: Pick<ClusterRoutesInit, 'api' | 'isAdmitted'>,
+): void {
+  // An answer at all shows that the event loop turns.
+  route(
+    app,
+    'GET',
+    '/livez',
+    { summary: 'The process answers', answer: view.healthSchema },
+    () => ({ status: 'healthy' }),
+  );
+  for (const path of healthPaths.filter((other) => other !== '/livez')) {
+    const summary =
+      path === '/readyz'
+        ? 'The node has joined and a majority answers; ?verbose lists the checks'
+        : 'As /readyz';
+    route(
+      app,
+      'GET',
+      path,
+      { summary, query: readyQuerySchema, answer: view.healthSchema },
+      async ({ query: { verbose }, request }, reply) => {
+        const cluster = api.status();
+        // The advice for a damaged log names the data directory.
+        const isHidden = cluster.node.phase === 'damaged' && !(await isAdmitted(request));
+        const checks = readiness(isHidden ? { ...cluster, advice: DAMAGED_LOG } : cluster);
+        const failed = checks.filter((check) => !check.ok);
+        reply.code(failed.length === 0 ? 200 : 503);
+        const reason = failed.map((check) => check.message).join('; ');
+        return {
+          status: failed.length === 0 ? 'healthy' : 'unhealthy',
+          ...(reason === '' ? {} : { reason }),
+          ...(verbose === undefined ? {} : { checks }),
+        };
+      },
+    );
+  }
+}
+
+interface Check {
+  readonly name: string;
+  readonly ok: boolean;
+  readonly message: string;
+}
+
+function readiness(cluster: ClusterStatus): Check[] {
+  const { phase } = cluster.node;
+  return [
+    {
+      name: 'joined',
+      ok: phase === 'member' || phase === 'worker',
+      message: phase === 'damaged' ? cluster.advice : `the node is ${phase}`,
+    },
+    {
+      name: 'quorum',
+      ok: cluster.quorum,
+      message: cluster.quorum
+        ? 'a majority of the voters answers'
+        : 'no majority of the voters answers',
+    },
+    {
+      name: 'leader',
+      ok: cluster.leaderId !== '',
+      message: cluster.leaderId === '' ? 'no leader is known' : `${cluster.leader} leads`,
+    },
+  ];
+}
+
+/** By name, peer id, or a prefix or suffix of the peer id (its end is what people are shown) that fits one only. */
+function findNode(nodes: readonly NodeView[], wanted: string): NodeView {
+  const exact = nodes.filter((node) => node.nodeId === wanted || node.name === wanted);
+  const found =
+    exact.length > 0
+      ? exact
+      : nodes.filter(
+          (node) =>
+            wanted !== '' &&
+            (node.nodeId.startsWith(wanted) ||
+              node.nodeId.endsWith(wanted) ||
+              node.name.startsWith(wanted)),
+        );
+  const [first] = found;
+  if (first !== undefined && found.length === 1) return first;
+  const shown = JSON.stringify(wanted.slice(0, 100));
+  throw new SkeinError(
+    'NODE_NOT_FOUND',
+    first === undefined
+      ? `No node is called ${shown}`
+      : `${shown} fits ${found.length} nodes: ${found
+          .slice(0, 5)
+          .map((node) => `${node.name} (${node.nodeId})`)
+          .join(', ')}`,
+  );
+}

@@ -1,0 +1,44 @@
+/** All files that the modules of a run left, for whoever takes them home. */
+import type { FastifyInstance } from 'fastify';
+import type { NodeApi } from '../../../runtime/api.ts';
+import type { NodeBlobs } from '../../blobs/node-blobs.ts';
+import { folderName, foldersOf, modulesCalled, RUN_FILE } from '../../run-folders.ts';
+import { filesBelow, ownFile, sendArchive } from '../server/archive.ts';
+import { jsonChunks } from '../server/large-json.ts';
+import { route } from '../server/route.ts';
+import { shownRun } from '../views/runs.ts';
+import { runFilesQuerySchema } from '../server/schemas.ts';
+
+export function fileRoutes(app: FastifyInstance, api: NodeApi, blobs: NodeBlobs): void {
+  route(
+    app,
+    'GET',
+    '/api/v1/runs/:run/files',
+    {
+      summary:
+        'The files that the modules of a run left, as MODULE/OUTPUT/… in one zip archive, with run.json',
+      query: runFilesQuerySchema,
+      answer: 'bytes',
+    },
+    async ({ params, query: { module: wanted } }, reply) => {
+      const run = await api.run(params.run);
+      const modules = await modulesCalled(run, wanted, async (name) =>
+        api.moduleOf(run.runId, name),
+      );
+      // What is unpacked stays together.
+      const root = `${folderName(run.name)}-${run.shortId}`;
+      const folders = foldersOf(run.moduleList);
+      return sendArchive(reply, blobs, root, async (signal) => {
+        const known: Buffer[] = [];
+        for await (const part of jsonChunks(shownRun(run))) known.push(part);
+        const files = [ownFile(`${root}/${RUN_FILE}`, Buffer.concat(known))];
+        for (const { name, files: outputs } of modules)
+          for (const [output, ref] of Object.entries(outputs)) {
+            const folder = `${root}/${folders.get(name)!}/${folderName(output)}`;
+            for (const file of await filesBelow(folder, ref, blobs, signal)) files.push(file);
+          }
+        return files;
+      });
+    },
+  );
+}

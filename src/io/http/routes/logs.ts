@@ -1,0 +1,266 @@
+/** What modules printed: whole, as bytes, or followed as server-sent events; one module, or all of a run. */
+import { isUtf8 } from 'node:buffer';
+import { Readable } from 'node:stream';
+import { setTimeout as pause } from 'node:timers/promises';
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { isSkeinError, SkeinError } from '../../../errors.ts';
+import type { LogEvent, LogPosition, NodeApi } from '../../../runtime/api.ts';
+import { abortOf } from '../server/abort-signal.ts';
+import { openEventStream, type EventStream } from '../streams/event-stream.ts';
+import { SSE_STREAMS_MAX } from '../limits.ts';
+import { findInLog } from './log-search.ts';
+import { route } from '../server/route.ts';
+import { namedLines, runLog } from '../streams/run-log.ts';
+import {
+  logHitsQuerySchema,
+  logPositionSchema,
+  logQuerySchema,
+  runLogQuerySchema,
+} from '../server/schemas.ts';
+import { logHitsSchema, type LogEventJson, type LogHitsJson } from '../views/events.ts';
+import { presentSummary } from '../views/runs.ts';
+
+/** Time for the last line of a text to leave before its connection is broken off. */
+const REASON_FLUSH_MS = 100;
+
+export interface LogRoutesInit {
+  readonly api: NodeApi;
+  readonly streams: Set<EventStream>;
+}
+
+export function logRoutes(app: FastifyInstance, { api, streams }: LogRoutesInit): void {
+  route(
+    app,
+    'GET',
+    '/api/v1/runs/:run/modules/:module/log',
+    {
+      summary:
+        'What a module printed, as bytes; with `Accept: text/event-stream` as events, which end with `final`',
+      query: logQuerySchema,
+      headers: { 'Last-Event-ID': logPositionSchema },
+      answer: 'bytes',
+    },
+    async ({ params: { run, module }, query, headers, request }, reply) => {
+      const { attempt, follow = 'false' } = query;
+      const seen = positionOf(headers['Last-Event-ID']);
+      const after = seen ?? positionOf(query.after);
+      const before = positionOf(query.before);
+      // Whoever comes back has had the last lines.
+      const tail = seen === undefined ? query.tail : undefined;
+      const log = api.log(run, module, {
+        follow: follow === 'true',
+        signal: abortOf(reply),
+        ...(attempt === undefined ? {} : { attempt }),
+        ...(after === undefined ? {} : { after }),
+        ...(before === undefined ? {} : { before }),
+        ...(tail === undefined ? {} : { tail }),
+      });
+      return wantsEvents(request)
+        ? stream(reply, streams, toldEvents(log))
+        : sendText(reply, bytesOf(log));
+    },
+  );
+  route(
+    app,
+    'GET',
+    '/api/v1/runs/:run/modules/:module/log/hits',
+    {
+      summary: 'Where a text stands in what a module printed so far, and how often',
+      query: logHitsQuerySchema,
+      answer: logHitsSchema,
+    },
+    async ({ params: { run, module }, query }, reply): Promise<LogHitsJson> => {
+      const { text, attempt, before } = query;
+      const position = positionOf(before);
+      const { count, lines, places } = await findInLog(
+        api.log(run, module, {
+          signal: abortOf(reply),
+          ...(attempt === undefined ? {} : { attempt }),
+          ...(position === undefined ? {} : { before: position }),
+        }),
+        text,
+      );
+      return { count, lines, places: places.map(({ fence, offset }) => `${fence}.${offset}`) };
+    },
+  );
+  route(
+    app,
+    'GET',
+    '/api/v1/runs/:run/log',
+    {
+      summary:
+        'What all modules of a run printed, each line behind the name of its module; with `Accept: text/event-stream` as events, which end with `final`',
+      query: runLogQuerySchema,
+      answer: 'bytes',
+    },
+    async ({ params: { run }, query: { follow, tail }, request }, reply) => {
+      const { runId } = await api.summary(run);
+      const log = runLog(api, runId, {
+        follow: follow === 'true',
+        signal: abortOf(reply),
+        ...(tail === undefined ? {} : { tail }),
+      });
+      if (!wantsEvents(request)) return sendText(reply, namedLines(log));
+      return stream(
+        reply,
+        streams,
+        withProblem(
+          (async function* (): AsyncGenerator<Told, void, void> {
+            for await (const { module, event } of log)
+              yield { name: event.type, data: { module, ...presentLogEvent(event) } };
+            yield { name: 'final', data: presentSummary(await api.summary(runId)) };
+          })(),
+        ),
+      );
+    },
+  );
+}
+
+function wantsEvents({ headers }: FastifyRequest): boolean {
+  return headers.accept?.includes('text/event-stream') === true;
+}
+
+/** `fence.offset`, as the ids of the events are. */
+function positionOf(id = '0'): LogPosition | undefined {
+  // `0` is what readers say that have seen nothing.
+  if (id === '0') return undefined;
+  const [fence = '', offset = ''] = id.split('.');
+  return { fence: Number(fence), offset: Number(offset) };
+}
+
+async function* bytesOf(log: AsyncIterable<LogEvent>): AsyncGenerator<Uint8Array, void, void> {
+  for await (const event of log) if (event.type === 'output') yield event.bytes;
+}
+
+/** An event of a stream. */
+interface Told {
+  readonly name: string;
+  readonly data: unknown;
+  readonly id?: string | undefined;
+}
+
+/**
+ * A finished execution is announced only when the event after it could be read. So a request for a
+ * log that is unavailable fails with the reason, instead of starting a stream that breaks off.
+ */
+async function* toldEvents(log: AsyncIterable<LogEvent>): AsyncGenerator<Told, void, void> {
+  const held: Told[] = [];
+  for await (const event of log) {
+    held.push({
+      name: event.type === 'end' ? 'final' : event.type,
+      data: presentLogEvent(event),
+      id: idAfter(event),
+    });
+    if (event.type !== 'execution' || event.running) yield* held.splice(0);
+  }
+  yield* held;
+}
+
+/** Readers of a whole run cannot resume, so the stream itself says why it ends early. */
+async function* withProblem(told: AsyncIterable<Told>): AsyncGenerator<Told, void, void> {
+  try {
+    yield* told;
+  } catch (error) {
+    if (!isSkeinError(error, 'BLOB_NOT_FOUND')) throw error;
+    yield { name: 'problem', data: { code: error.code, detail: error.message } };
+  }
+}
+
+/** Once a text has begun its status cannot change, so its last line says why it breaks off. */
+async function* withReason(
+  parts: AsyncIterable<Uint8Array | string>,
+): AsyncGenerator<Uint8Array | string, void, void> {
+  try {
+    yield* parts;
+  } catch (error) {
+    if (isSkeinError(error, 'BLOB_NOT_FOUND')) {
+      yield `\n--- the rest of the log is unavailable: ${error.message}\n`;
+      await pause(REASON_FLUSH_MS);
+    }
+    throw error;
+  }
+}
+
+/** The first of them is there before the answer begins: so a run that nobody knows is a problem document, not a broken stream. */
+async function begun<T>(items: AsyncGenerator<T, void, void>): Promise<Begun<T>> {
+  let first: IteratorResult<T, void> | undefined = await items.next();
+  const begunItems: Begun<T> = {
+    next: () => {
+      const next = first === undefined ? items.next() : Promise.resolve(first);
+      first = undefined;
+      return next;
+    },
+    return: () => items.return(),
+    [Symbol.asyncIterator]: () => begunItems,
+  };
+  return begunItems;
+}
+
+interface Begun<T> extends AsyncIterableIterator<T, void, void> {
+  return(): Promise<IteratorResult<T, void>>;
+}
+
+async function sendText(
+  reply: FastifyReply,
+  parts: AsyncGenerator<Uint8Array | string, void, void>,
+): Promise<FastifyReply> {
+  const text = Readable.from(withReason(await begun(parts)), { objectMode: false });
+  return reply.type('text/plain; charset=utf-8').header('cache-control', 'no-store').send(text);
+}
+
+/** The next event is asked for when the reader has taken the last ones: who reads slowly costs no memory. */
+async function stream(
+  reply: FastifyReply,
+  streams: Set<EventStream>,
+  told: AsyncGenerator<Told, void, void>,
+): Promise<void> {
+  const rest = await begun(told);
+  if (streams.size >= SSE_STREAMS_MAX) {
+    void rest.return();
+    throw new SkeinError(
+      'LIMIT_EXCEEDED',
+      `${SSE_STREAMS_MAX} event streams are open at this node already`,
+    );
+  }
+  reply.hijack();
+  const events = openEventStream({
+    response: reply.raw,
+    totalUnsentBytes: () => [...streams].reduce((sum, other) => sum + other.unsentBytes(), 0),
+    onClose: () => {
+      streams.delete(events);
+      void rest.return();
+    },
+  });
+  streams.add(events);
+  void (async () => {
+    for await (const { name, data, id } of rest) {
+      events.send(name, data, id);
+      await events.drained();
+    }
+    // Also when the log cannot be read further: who follows asks again, from where it is, and then hears why.
+  })().then(
+    () => events.end(),
+    () => events.end(),
+  );
+}
+
+function idAfter(event: LogEvent): string | undefined {
+  switch (event.type) {
+    case 'execution':
+      return `${event.fence}.${event.from ?? 0}`;
+    case 'output':
+      return `${event.fence}.${event.next}`;
+    case 'lost':
+      return `${event.fence + 1}.0`;
+    default:
+      return undefined;
+  }
+}
+
+function presentLogEvent(event: LogEvent): LogEventJson {
+  if (event.type !== 'output') return event;
+  const { bytes, ...rest } = event;
+  return isUtf8(bytes)
+    ? { ...rest, text: Buffer.from(bytes).toString('utf8') }
+    : { ...rest, base64: Buffer.from(bytes).toString('base64') };
+}

@@ -1,0 +1,54 @@
+/** What a run was made of: the text of its pipeline, if that is kept, and the same run with other parameters. */
+import { runPolicy } from '../../../core/cell/spec/policy.ts';
+import type { Json, RunSpec } from '../../../core/cell/spec/types.ts';
+import { SkeinError } from '../../../errors.ts';
+import { paramsAgain, textOf } from '../../../pipeline/compile/origin.ts';
+import { isFinalPhase } from '../../../runtime/node-api.ts';
+import type { NodeApi } from '../../../runtime/api.ts';
+import type { NodeBlobs } from '../../blobs/node-blobs.ts';
+
+/** @returns undefined for a run that a program made. */
+export async function textOfRun(
+  spec: RunSpec,
+  blobs: NodeBlobs,
+  signal?: AbortSignal,
+): Promise<string | undefined> {
+  const text = textOf(spec);
+  if (typeof text !== 'object') return text;
+  const { content } = await blobs.open(text.cid, signal);
+  const parts: Buffer[] = [];
+  for await (const part of content) parts.push(part as Buffer);
+  return Buffer.concat(parts).toString('utf8');
+}
+
+/** @returns the body of a submission. @throws SkeinError RUN_LIVE, RUN_SPEC_GONE */
+export async function submissionAgain(
+  api: NodeApi,
+  blobs: NodeBlobs,
+  run: string,
+  params: Readonly<Record<string, Json>>,
+): Promise<Uint8Array<ArrayBuffer>> {
+  const { runId, shortId, phase } = await api.summary(run);
+  if (!isFinalPhase(phase))
+    throw new SkeinError(
+      'RUN_LIVE',
+      `run ${shortId} has not ended yet; only finished runs are run again`,
+    );
+  const spec = await api.spec(runId);
+  const pipeline = await textOfRun(spec, blobs);
+  if (pipeline === undefined)
+    throw new SkeinError(
+      'RUN_SPEC_GONE',
+      `run ${shortId} cannot get other parameters: the text of its pipeline is not kept`,
+    );
+  const { priority, parallelMax } = runPolicy(spec);
+  const body = {
+    pipeline,
+    file: spec.origin?.file,
+    params: { ...paramsAgain(spec), ...params },
+    from: runId,
+    priority,
+    maxParallel: parallelMax,
+  };
+  return new Uint8Array(Buffer.from(JSON.stringify(body)));
+}

@@ -1,0 +1,98 @@
+/** What runs were made of, and what their modules were told. */
+import type { FastifyInstance } from 'fastify';
+import { SOURCE_VARIABLE } from '../../../core/cell/spec/source.ts';
+import type { Json, RunSpec } from '../../../core/cell/spec/types.ts';
+import { evaluateEnv } from '../../../pipeline/expressions/expressions.ts';
+import { paramsAgain } from '../../../pipeline/compile/origin.ts';
+import type { ModuleView, NodeApi } from '../../../runtime/api.ts';
+import type { NodeBlobs } from '../../blobs/node-blobs.ts';
+import { abortOf } from '../server/abort-signal.ts';
+import { sendLarge } from '../server/large-json.ts';
+import { route } from '../server/route.ts';
+import { textOfRun } from './run-origin.ts';
+import { runSpecSchema } from '../server/schemas.ts';
+import {
+  moduleToldSchema,
+  presentTold,
+  runPipelineSchema,
+  type ModuleToldJson,
+  type RunPipelineJson,
+} from '../views/specs.ts';
+
+export function specRoutes(app: FastifyInstance, api: NodeApi, blobs: NodeBlobs): void {
+  route(
+    app,
+    'GET',
+    '/api/v1/runs/:run/spec',
+    { summary: 'What a run was submitted as, compiled', answer: runSpecSchema },
+    async ({ params: { run } }, reply) => sendLarge(reply, await api.spec(run)),
+  );
+  route(
+    app,
+    'GET',
+    '/api/v1/runs/:run/pipeline',
+    {
+      summary: 'The pipeline file that a run was made of, with the parameters that it got',
+      answer: runPipelineSchema,
+    },
+    async ({ params: { run } }, reply): Promise<RunPipelineJson> => {
+      const { runId } = await api.summary(run);
+      const spec = await api.spec(runId);
+      const text = await textOfRun(spec, blobs, abortOf(reply));
+      return {
+        runId,
+        name: spec.name,
+        file: spec.origin?.file ?? null,
+        text: text ?? null,
+        params: { ...paramsAgain(spec) },
+      };
+    },
+  );
+  route(
+    app,
+    'GET',
+    '/api/v1/runs/:run/modules/:module/spec',
+    {
+      summary: 'What a module was told: its command, its variables and their values, its inputs',
+      answer: moduleToldSchema,
+    },
+    async ({ params: { run, module: name } }): Promise<ModuleToldJson> => {
+      const { runId } = await api.summary(run);
+      const [spec, view] = await Promise.all([api.spec(runId), api.moduleOf(runId, name)]);
+      const found = spec.modules.find((module) => module.name === (view.item?.of ?? view.name))!;
+      const told = presentTold(runId, spec, found, await valuesOf(api, runId, spec, view));
+      // It names the folder that the files beside the pipeline are put into.
+      const inputs = told.inputs.filter(({ variable }) => variable !== SOURCE_VARIABLE);
+      return { ...told, module: view.name, inputs };
+    },
+  );
+}
+
+/** As its node works them out. @returns nothing where that is not possible yet, or needs the item of a list. */
+async function valuesOf(
+  api: NodeApi,
+  runId: string,
+  spec: RunSpec,
+  view: ModuleView,
+): Promise<Readonly<Record<string, string>>> {
+  const { env, needs } = spec.modules.find(({ name }) => name === (view.item?.of ?? view.name))!;
+  const own = { ...spec.env, ...env };
+  const wanted = Object.values(own).some((text) => /\bneeds\b/.test(text)) ? needs : [];
+  const outputs: Record<string, { readonly outputs: Readonly<Record<string, Json>> }> = {};
+  try {
+    for (const need of wanted) {
+      const { name, values } = await api.moduleOf(runId, spec.modules[need]!.name);
+      outputs[name] = { outputs: values };
+    }
+    const values = evaluateEnv(own, {
+      params: spec.params,
+      needs: outputs,
+      run: { id: runId, name: spec.name },
+    });
+    // Of an item only its node knew.
+    const known = Object.entries(values).filter(([name]) => !/\$\{\{.*\bitem\b/.test(own[name]!));
+    return Object.fromEntries(known);
+  } catch {
+    return {};
+  }
+}

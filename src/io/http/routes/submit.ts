@@ -1,0 +1,85 @@
+/** What may be long and is read elsewhere: runs that are submitted, and pipelines that are looked at before. */
+import type { Readable } from 'node:stream';
+import type { FastifyInstance, FastifyRequest } from 'fastify';
+import type { OfferedNode } from '../../../core/plan/explain/unplaceable.ts';
+import type { EncodedSpec } from '../../../protocol/spec-codec.ts';
+import type { NodeApi } from '../../../runtime/api.ts';
+import type { CompileText } from '../../submissions/compile-text.ts';
+import { readSubmission } from '../../submissions/read.ts';
+import { pipelineCheckSchema, type PipelineCheckJson } from '../views/pipelines.ts';
+import { route } from '../server/route.ts';
+import { accepted } from './runs.ts';
+import { pipelineBodySchema, submitBodySchema } from '../server/schemas.ts';
+import { acceptedSchema } from '../views/runs.ts';
+import { SubmissionBodies } from '../server/submission-bodies.ts';
+import { keyHeader, keyOf } from '../server/writes.ts';
+
+/** @param body is gone after this. */
+export type CheckPipeline = (
+  body: Uint8Array<ArrayBuffer>,
+  nodes: readonly OfferedNode[],
+) => Promise<PipelineCheckJson>;
+
+interface SubmitRoutesInit {
+  readonly api: NodeApi;
+  readonly compile: CompileText;
+  /** Reads what would hold up this thread. @param body is gone after this. @default this thread does it */
+  readonly readElsewhere?: ((body: Uint8Array<ArrayBuffer>) => Promise<EncodedSpec>) | undefined;
+  readonly check: CheckPipeline;
+  readonly submissionBytesMax: number;
+}
+
+/** @param scope of their own, since their bodies are not read as others are. */
+export function submitRoutes(scope: FastifyInstance, init: SubmitRoutesInit): void {
+  const bodies = new SubmissionBodies(init.submissionBytesMax);
+  scope.removeAllContentTypeParsers();
+  // The handler reads the stream itself, so a request that is refused earlier never holds a reservation.
+  scope.addContentTypeParser('application/json', (_request, payload, done) => done(null, payload));
+  const read = <T>(
+    { body, headers }: FastifyRequest,
+    perform: (bytes: Uint8Array<ArrayBuffer>) => Promise<T>,
+  ): Promise<T> =>
+    body === undefined
+      ? perform(new Uint8Array(0))
+      : bodies.receive(body as Readable, Number(headers['content-length'] ?? NaN), perform);
+  route(
+    scope,
+    'POST',
+    '/api/v1/runs',
+    {
+      summary: 'Submit a run',
+      headers: keyHeader,
+      body: submitBodySchema,
+      readsBody: true,
+      answer: acceptedSchema,
+      status: 202,
+    },
+    async ({ request, headers }, reply) => {
+      const submitted = await read(request, async (bytes) =>
+        init.api.submit(await readSubmission(bytes, init), keyOf(headers)),
+      );
+      return accepted(reply, submitted);
+    },
+  );
+  // Two colons are one in the path.
+  route(
+    scope,
+    'POST',
+    '/api/v1/pipelines::check',
+    {
+      summary:
+        'What is wrong with a pipeline, what it asks for and who could take it; runs nothing',
+      body: pipelineBodySchema,
+      readsBody: true,
+      answer: pipelineCheckSchema,
+    },
+    ({ request }) => read(request, (bytes) => init.check(bytes, offered(init.api))),
+  );
+}
+
+/** Only what is looked at: it goes to another thread. */
+function offered(api: NodeApi): OfferedNode[] {
+  return api
+    .nodes()
+    .map(({ nodeId, name, state, capabilities }) => ({ nodeId, name, state, capabilities }));
+}

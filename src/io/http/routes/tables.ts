@@ -1,0 +1,131 @@
+/** Lists, reads, writes and deletes rows of the replicated tables that `records/tables.ts` declares. */
+import type { FastifyInstance } from 'fastify';
+import * as z from 'zod';
+import { SkeinError } from '../../../errors.ts';
+import { tableNames, tables } from '../../../records/tables.ts';
+import type { NodeApi, RowView } from '../../../runtime/api.ts';
+import { valueSchema } from '../../../runtime/client/table-requests.ts';
+import { route } from '../server/route.ts';
+import { runQuerySchema } from '../server/schemas.ts';
+import { count, json, time, timeText, warningShape } from '../views/common.ts';
+import { keyHeader, keyOf, withWarning } from '../server/writes.ts';
+
+const tableListSchema = z
+  .strictObject({
+    count,
+    tables: z.array(
+      z.strictObject({
+        name: z.string(),
+        kind: z.enum(['flag', 'object']),
+        key: z.string().meta({ description: 'What a key names' }),
+        keysMax: count,
+        schema: json.meta({ description: 'The JSON Schema of a value' }),
+      }),
+    ),
+  })
+  .meta({ id: 'TableList' });
+
+const rowListSchema = z
+  .strictObject({
+    count,
+    rows: z.array(
+      z.strictObject({
+        table: z.string(),
+        key: z.string(),
+        id: z.string(),
+        createdAt: time,
+        value: json,
+        conflicts: z.array(json).meta({ description: 'Concurrent edits that lost a merge' }),
+      }),
+    ),
+    ...warningShape,
+  })
+  .meta({ id: 'RowList' });
+
+const rowQuerySchema = z.strictObject({
+  row: z.string().min(1).exactOptional().meta({
+    description: 'The id of one row, for a key that has several since a merge',
+  }),
+});
+
+const rowBodySchema = z
+  .strictObject({ value: json })
+  .meta({ examples: [{ value: { reason: 'maintenance' } }] });
+
+export function tableRoutes(app: FastifyInstance, api: NodeApi): void {
+  route(
+    app,
+    'GET',
+    '/api/v1/tables',
+    { summary: 'List the replicated tables and their schemas', answer: tableListSchema },
+    () => ({
+      count: tableNames.length,
+      tables: tableNames.map((name) => {
+        const { kind, key, keysMax } = tables[name];
+        return { name, kind, key, keysMax, schema: z.toJSONSchema(valueSchema(name)) };
+      }),
+    }),
+  );
+  if (!hasTables(api)) return;
+  const read = { query: runQuerySchema, answer: rowListSchema };
+  route(
+    app,
+    'GET',
+    '/api/v1/tables/:table',
+    { ...read, summary: 'List the rows of a table' },
+    async ({ params: { table }, query: { consistency = 'strong' } }) =>
+      presentRows(await api.listRows(table, { consistency })),
+  );
+  route(
+    app,
+    'GET',
+    '/api/v1/tables/:table/:key',
+    { ...read, summary: 'Get the rows of one key' },
+    async ({ params: { table, key }, query: { consistency = 'strong' } }) => {
+      const rows = await api.getRows(table, key, { consistency });
+      if (rows.length > 0) return presentRows(rows);
+      throw new SkeinError('REQUEST_INVALID', `${table} has no key ${JSON.stringify(key)}`, {
+        status: 404,
+        hint: `GET /api/v1/tables/${table} lists its rows.`,
+      });
+    },
+  );
+  const write = { query: rowQuerySchema, headers: keyHeader, answer: rowListSchema };
+  route(
+    app,
+    'PUT',
+    '/api/v1/tables/:table/:key',
+    { ...write, summary: 'Create or update a row', body: rowBodySchema },
+    async ({ params: { table, key }, query, headers, body }) => {
+      const rows = await api.putRow(table, key, body.value, { ...query, ...keyOf(headers) });
+      return withWarning(api, presentRows(rows));
+    },
+  );
+  route(
+    app,
+    'DELETE',
+    '/api/v1/tables/:table/:key',
+    { ...write, summary: 'Delete the rows of a key' },
+    async ({ params: { table, key }, query, headers }) => {
+      const rows = await api.deleteRows(table, key, { ...query, ...keyOf(headers) });
+      return withWarning(api, presentRows(rows));
+    },
+  );
+}
+
+type TableApi = Required<Pick<NodeApi, 'listRows' | 'getRows' | 'putRow' | 'deleteRows'>>;
+
+function hasTables(api: NodeApi): api is NodeApi & TableApi {
+  return 'listRows' in api && 'getRows' in api && 'putRow' in api && 'deleteRows' in api;
+}
+
+function presentRows(rows: readonly RowView[]): z.infer<typeof rowListSchema> {
+  return {
+    count: rows.length,
+    rows: rows.map((row) => ({
+      ...row,
+      createdAt: timeText(row.createdAt),
+      conflicts: [...row.conflicts],
+    })),
+  };
+}

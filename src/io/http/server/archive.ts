@@ -1,0 +1,119 @@
+/** Files of a run as one: a zip archive that is made as it is read, so that it takes no room on this machine. */
+import { Readable } from 'node:stream';
+import type { FastifyReply } from 'fastify';
+import type { FilesRef, FileTree } from '../../../core/cell/spec/types.ts';
+import type { NodeBlobs } from '../../blobs/node-blobs.ts';
+import { safePath } from '../../run-folders.ts';
+import { abortOf } from './abort-signal.ts';
+import { attachment } from './attachment.ts';
+import { zip, zipLength, type ZipEntry } from '../../zip.ts';
+
+/** Files that are fetched from other nodes while the ones before them are read. */
+const AHEAD = 32;
+const FILE = 0o100000;
+const FOLDER = 0o040000;
+const nothing = new Uint8Array(0);
+
+export interface Archived extends Omit<ZipEntry, 'open'> {
+  /** A blob, or what is made here. */
+  readonly from: { readonly cid: string } | { readonly bytes: Uint8Array };
+}
+
+/** @param name of the archive, without its end. @param list says what is in it. @throws SkeinError of what is not to be had */
+export async function sendArchive(
+  reply: FastifyReply,
+  blobs: NodeBlobs,
+  name: string,
+  list: (signal: AbortSignal) => Promise<readonly Archived[]>,
+): Promise<FastifyReply> {
+  const signal = abortOf(reply);
+  const files = await list(signal);
+  await blobs.locate(
+    files.flatMap(({ from }) => ('cid' in from ? [from.cid] : [])),
+    signal,
+  );
+  const { content, length } = archive(files, blobs, signal);
+  return reply
+    .type('application/octet-stream')
+    .header('content-disposition', attachment(`${name}.zip`))
+    .header('content-length', length)
+    .send(reply.request.method === 'HEAD' ? null : content);
+}
+
+function archive(
+  files: readonly Archived[],
+  blobs: NodeBlobs,
+  signal: AbortSignal,
+): { readonly content: Readable; readonly length: number } {
+  const ahead = new Map<number, Promise<unknown>>();
+  const fetchFrom = (first: number): void => {
+    for (const [at, { from }] of files.slice(first, first + AHEAD).entries()) {
+      if (!('cid' in from) || ahead.has(first + at)) continue;
+      const fetching = blobs.fetch(from.cid, { signal });
+      // Said when it is its turn.
+      fetching.catch(() => undefined);
+      ahead.set(first + at, fetching);
+    }
+  };
+  const entries = files.map(({ from, ...entry }, at): ZipEntry => ({
+    ...entry,
+    open: async () => {
+      if ('bytes' in from) return Readable.from([from.bytes]);
+      fetchFrom(at);
+      await ahead.get(at);
+      ahead.delete(at);
+      return (await blobs.open(from.cid, signal)).content;
+    },
+  }));
+  return {
+    content: Readable.from(zip(entries), { objectMode: false }),
+    length: zipLength(entries),
+  };
+}
+
+/** Of what is made here. */
+export function ownFile(path: string, bytes: Uint8Array): Archived {
+  return { path, size: bytes.byteLength, mode: FILE | 0o644, changed: new Date(), from: { bytes } };
+}
+
+/** What an output or a parameter consists of, below a folder. */
+export async function filesBelow(
+  folder: string,
+  { kind, cid, name, size, marks, details }: FilesRef,
+  blobs: NodeBlobs,
+  signal: AbortSignal,
+): Promise<Archived[]> {
+  if (kind !== 'tree') {
+    const file = { path: name, cid, size, executable: kind === 'program' };
+    return below(folder, { files: [marks === undefined ? file : { ...file, marks }], folders: [] });
+  }
+  const files = await blobs.files(cid, signal);
+  if (details === undefined) return below(folder, { files, folders: [] });
+  const known = await blobs.tree(files, details.cid, signal);
+  const marked = new Map(known.files.map((file) => [file.path, file]));
+  return below(folder, {
+    // With what lies behind links, since not everything that unpacks an archive makes links.
+    files: files.map((file) => marked.get(file.path) ?? file),
+    folders: known.folders.filter(({ link }) => link === undefined),
+  });
+}
+
+function below(root: string, { files, folders }: FileTree): Archived[] {
+  const now = new Date();
+  return [
+    ...folders.map(({ path, marks }): Archived => ({
+      path: `${root}/${safePath(path)}/`,
+      size: 0,
+      mode: FOLDER | marks.mode,
+      changed: new Date(marks.changedUs / 1000),
+      from: { bytes: nothing },
+    })),
+    ...files.map(({ path, cid, size, executable, marks }): Archived => ({
+      path: `${root}/${safePath(path)}`,
+      size,
+      mode: FILE | (marks?.mode ?? (executable ? 0o755 : 0o644)),
+      changed: marks === undefined ? now : new Date(marks.changedUs / 1000),
+      from: { cid },
+    })),
+  ];
+}

@@ -1,0 +1,65 @@
+/**
+ * Limits the TCP connections of the API so that unauthenticated clients cannot use them all up. A connection is anonymous
+ * until one of its requests has been authenticated. When the server is full, an anonymous connection is closed to admit the
+ * new one.
+ */
+import type { IncomingMessage, Server } from 'node:http';
+import type { Socket } from 'node:net';
+import { FIRST_REQUEST_MS_MAX, HTTP_CONNECTIONS_MAX } from '../limits.ts';
+
+export class Connections {
+  readonly #countMax: number;
+  /** The remote address of each open connection, which a closed socket no longer reports. */
+  readonly #addresses = new Map<Socket, string>();
+  /** Anonymous connections by remote address, oldest first. */
+  readonly #anonymous = new Map<string, Set<Socket>>();
+  readonly #requested = new WeakSet<Socket>();
+
+  constructor(countMax = HTTP_CONNECTIONS_MAX) {
+    this.#countMax = countMax;
+  }
+
+  watch(server: Server): void {
+    server.on('connection', (socket: Socket) => this.#opened(socket));
+    server.on('request', ({ socket }: IncomingMessage) => this.#requested.add(socket));
+  }
+
+  /** Protects a connection from being closed in favour of another one. */
+  authenticated(socket: Socket): void {
+    const address = this.#addresses.get(socket);
+    if (address === undefined) return;
+    const sockets = this.#anonymous.get(address);
+    sockets?.delete(socket);
+    if (sockets?.size === 0) this.#anonymous.delete(address);
+  }
+
+  #opened(socket: Socket): void {
+    const address = socket.remoteAddress ?? '';
+    this.#addresses.set(socket, address);
+    this.#anonymous.set(address, (this.#anonymous.get(address) ?? new Set()).add(socket));
+    const closeIfSilent = (): void => {
+      if (!this.#requested.has(socket)) socket.destroy();
+    };
+    // If the event loop was busy, the request may be waiting unread. It is read before the immediate runs.
+    const deadline = setTimeout(() => setImmediate(closeIfSilent), FIRST_REQUEST_MS_MAX).unref();
+    socket.once('close', () => {
+      clearTimeout(deadline);
+      this.#forget(socket);
+    });
+    if (this.#addresses.size > this.#countMax) this.#evict();
+  }
+
+  /** Closes the oldest anonymous connection of the address that has the most, so a flood displaces its own connections. */
+  #evict(): void {
+    const [oldest] = [...this.#anonymous.values()].reduce((most, sockets) =>
+      sockets.size > most.size ? sockets : most,
+    );
+    this.#forget(oldest!);
+    oldest!.destroy();
+  }
+
+  #forget(socket: Socket): void {
+    this.authenticated(socket);
+    this.#addresses.delete(socket);
+  }
+}

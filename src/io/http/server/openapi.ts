@@ -1,0 +1,128 @@
+/** The API described for machines (OpenAPI 3.1), made of what the routes declare. */
+import * as z from 'zod';
+import type { DeclaredOperation, Operation } from './route.ts';
+import { CID_EXAMPLE } from './schemas.ts';
+import { problemSchema } from '../views/common.ts';
+
+type Schema = Readonly<Record<string, unknown>>;
+
+/** What may stand for each parameter of a path. */
+const examples: Readonly<Record<string, string>> = {
+  cid: CID_EXAMPLE,
+  key: 'queue',
+  module: 'encode[3]',
+  node: 'anser',
+  run: 'ab3d',
+  table: 'pauses',
+  upload: 'film-2026-03-01',
+};
+
+export function openApiDocument(version: string, operations: readonly DeclaredOperation[]): Schema {
+  const components = new Map<string, Schema>();
+  const paths: Record<string, Record<string, unknown>> = {};
+  for (const declared of operations) {
+    const { path, method } = declared;
+    paths[path] = { ...paths[path], [method.toLowerCase()]: describe(declared, components) };
+  }
+  return {
+    openapi: '3.1.0',
+    info: {
+      title: 'Skein',
+      version,
+      description:
+        'Any node answers any request. Errors are application/problem+json (RFC 9457) with a `code`.',
+    },
+    paths,
+    components: {
+      schemas: Object.fromEntries(components),
+      securitySchemes: {
+        token: {
+          type: 'http',
+          scheme: 'bearer',
+          description: 'Only over TCP and only when SKEIN_HTTP_TOKEN is set',
+        },
+      },
+    },
+    security: [{}, { token: [] }],
+  };
+}
+
+function describe(
+  { method, path, operation }: DeclaredOperation,
+  components: Map<string, Schema>,
+): Schema {
+  const { answer, body, query, headers = {}, status = 200 } = operation;
+  const schemaOf = (schema: z.ZodType): Schema => jsonSchema(schema, components);
+  const parameters = [
+    ...Array.from(path.matchAll(/\{(\w+)\}/g), ([, name = '']) => ({
+      name,
+      in: 'path',
+      required: true,
+      example: examples[name],
+      schema: { type: 'string' },
+    })),
+    ...Object.entries(query?.shape ?? {}).map(([name, schema]) => ({
+      name,
+      in: 'query',
+      schema: schemaOf(schema as z.ZodType),
+    })),
+    ...Object.entries(headers).map(([name, schema]) => ({
+      name,
+      in: 'header',
+      schema: schemaOf(schema),
+    })),
+  ];
+  const content = contentOf(answer, schemaOf);
+  return {
+    summary: operation.summary,
+    operationId: `${method.toLowerCase()}${path.replaceAll(/[^A-Za-z0-9]+(\w)?/g, (_all, letter: string | undefined) => (letter ?? '').toUpperCase())}`,
+    ...(parameters.length === 0 ? {} : { parameters }),
+    ...(body === undefined ? {} : { requestBody: { content: contentOf(body, schemaOf) } }),
+    responses: {
+      [status]: { description: 'Success', ...(content === undefined ? {} : { content }) },
+      default: {
+        description: 'Problem',
+        content: { 'application/problem+json': { schema: schemaOf(problemSchema) } },
+      },
+    },
+  };
+}
+
+function contentOf(
+  what: NonNullable<Operation['answer']>,
+  schemaOf: (schema: z.ZodType) => Schema,
+): Schema | undefined {
+  if (what === 'nothing') return undefined;
+  if (what === 'events') return { 'text/event-stream': { schema: { type: 'string' } } };
+  if (what === 'text') return { 'text/plain': { schema: { type: 'string' } } };
+  if (what === 'bytes')
+    return { 'application/octet-stream': { schema: { type: 'string', format: 'binary' } } };
+  return { 'application/json': { schema: schemaOf(what) } };
+}
+
+/** Named schemas become components, and references to them point there. */
+function jsonSchema(schema: z.ZodType, components: Map<string, Schema>): Schema {
+  const made = z.toJSONSchema(schema, {
+    io: 'input',
+    unrepresentable: 'any',
+    reused: 'inline',
+  }) as Record<string, unknown>;
+  const { $schema: _dialect, $defs = {}, ...rest } = made;
+  for (const [name, definition] of Object.entries($defs as Record<string, Schema>))
+    components.set(name, rebase(withoutId(definition)));
+  const id = rest['id'];
+  if (typeof id !== 'string') return rebase(rest);
+  components.set(id, rebase(withoutId(rest)));
+  return { $ref: `#/components/schemas/${id}` };
+}
+
+function withoutId(schema: Schema): Schema {
+  const { id: _id, ...rest } = schema;
+  return rest;
+}
+
+function rebase(schema: Schema): Schema {
+  return JSON.parse(
+    JSON.stringify(schema).replaceAll('"#/$defs/', '"#/components/schemas/'),
+  ) as Schema;
+}

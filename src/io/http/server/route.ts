@@ -1,0 +1,183 @@
+/**
+ * Routes that say what they take and give. What is declared where a route is registered checks its requests, and makes the
+ * API document (`openapi.ts`).
+ */
+import type { Readable } from 'node:stream';
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import type { z } from 'zod';
+import { SkeinError } from '../../../errors.ts';
+import { checked } from './problem.ts';
+
+export interface Operation {
+  readonly summary: string;
+  readonly query?: z.ZodObject;
+  readonly headers?: Readonly<Record<string, z.ZodType>>;
+  /** What the request must bring: JSON that fits this schema, or the `bytes` of a file. */
+  readonly body?: z.ZodType | 'bytes';
+  /** The body is not parsed into values before the handler is called, since it may be long: the handler reads it in slices. */
+  readonly readsBody?: true;
+  readonly bodyBytesMax?: number;
+  /** The route answers without a token, also when the node asks for one elsewhere. */
+  readonly isOpen?: true;
+  /** What the route answers: JSON that fits this schema, a stream of `events`, the `bytes` of a file, `text`, or `nothing`. */
+  readonly answer: z.ZodType | 'events' | 'bytes' | 'text' | 'nothing';
+  /** HTTP status of the answer when all went well. @default 200 */
+  readonly status?: number;
+}
+
+/** An operation with its address, as the API document lists it. */
+export interface DeclaredOperation {
+  readonly method: string;
+  /** The path as OpenAPI writes it: `/runs/{run}`. */
+  readonly path: string;
+  readonly operation: Operation;
+}
+
+declare module 'fastify' {
+  interface FastifyContextConfig {
+    /** The operations behind this route of fastify: one, or one for each verb, since `/runs/x:cancel` and `/runs/x:pause` are the same to it. */
+    readonly operations?: readonly DeclaredOperation[];
+    /** The body is a file. It has only to go on coming, while others must be whole in time. */
+    readonly longBody?: boolean;
+    /** As `isOpen` of the operation. */
+    readonly isOpen?: boolean;
+  }
+}
+
+type ParamsOf<P extends string> = P extends `${string}/:${infer Name}/${infer Rest}`
+  ? Name | ParamsOf<`/${Rest}`>
+  : P extends `${string}/:${infer Name}`
+    ? Name
+    : never;
+
+/** What a handler gets: the parts of the request that its operation declares, checked. Others are undefined. */
+export interface Given<O extends Operation, P extends string> {
+  readonly params: { readonly [K in ParamsOf<P>]: string };
+  readonly query: O extends { readonly query: infer Q extends z.ZodType } ? z.output<Q> : undefined;
+  readonly headers: O extends { readonly headers: infer H extends Record<string, z.ZodType> }
+    ? { readonly [K in keyof H]: z.output<H[K]> | undefined }
+    : undefined;
+  readonly body: O extends { readonly body: infer B extends z.ZodType }
+    ? z.output<B>
+    : O extends { readonly body: 'bytes' }
+      ? Readable
+      : undefined;
+  readonly request: FastifyRequest;
+}
+
+type Handler<O extends Operation, P extends string> = (
+  given: Given<O, P>,
+  reply: FastifyReply,
+) => unknown;
+
+/**
+ * Registers a route.
+ * @param path as fastify writes it: `:name` is a parameter, and `::` stands for a colon.
+ */
+export function route<const P extends string, const O extends Operation>(
+  app: FastifyInstance,
+  method: 'GET' | 'POST' | 'PUT' | 'DELETE',
+  path: P,
+  operation: O,
+  handler: Handler<O, P>,
+): void {
+  const { bodyBytesMax, body } = operation;
+  app.route({
+    method: method === 'GET' ? ['GET', 'HEAD'] : method,
+    url: path,
+    ...(bodyBytesMax === undefined ? {} : { bodyLimit: bodyBytesMax }),
+    config: {
+      longBody: body === 'bytes',
+      isOpen: operation.isOpen === true,
+      operations: [{ method, path: shown(path), operation }],
+    },
+    handler: (request, reply) =>
+      handle(operation, handler, request.params as Record<string, string>, request, reply),
+  });
+}
+
+type AddVerb<P extends string> = <const O extends Operation>(
+  verb: string,
+  operation: O,
+  handler: Handler<O, P>,
+) => void;
+
+/** Registers `POST …/NAME:VERB`, for what is done with a thing (custom methods, as in Google's API guide). @returns what adds a verb. */
+export function verbs<const P extends string>(app: FastifyInstance, path: P): AddVerb<P> {
+  const [, param = 'verb'] = /\/:([a-z]+)$/.exec(path) ?? [];
+  const handlers = new Map<string, (request: FastifyRequest, reply: FastifyReply) => unknown>();
+  const operations: DeclaredOperation[] = [];
+  app.route({
+    method: 'POST',
+    url: param === 'verb' ? `${path}:verb` : path,
+    config: { operations },
+    handler: (request, reply) => {
+      const target = (request.params as Record<string, string>)[param]!;
+      return handlers.get(splitVerb(target, [...handlers.keys()]).verb)!(request, reply);
+    },
+  });
+  return (verb, operation, handler) => {
+    operations.push({ method: 'POST', path: `${shown(path)}:${verb}`, operation });
+    handlers.set(verb, (request, reply) => {
+      const params = request.params as Record<string, string>;
+      const name = params[param]!.slice(0, -verb.length - 1);
+      return handle(operation, handler, { ...params, [param]: name }, request, reply);
+    });
+  };
+}
+
+/** Takes `NAME:VERB` apart. An empty name is no error here: the handler, which looks for the name, says what is allowed. */
+function splitVerb(target: string, known: readonly string[]): { readonly verb: string } {
+  const colon = target.lastIndexOf(':');
+  const verb = target.slice(colon + 1);
+  if (colon !== -1 && known.includes(verb)) return { verb };
+  throw new SkeinError(
+    'REQUEST_INVALID',
+    `POST here needs a verb: ${known.map((one) => `…:${one}`).join(', ')}`,
+    { status: 404 },
+  );
+}
+
+function shown(path: string): string {
+  return path.replaceAll(/\/:([a-z]+)/g, '/{$1}').replaceAll('::', ':');
+}
+
+function handle<O extends Operation, P extends string>(
+  operation: O,
+  handler: Handler<O, P>,
+  params: Readonly<Record<string, string>>,
+  request: FastifyRequest,
+  reply: FastifyReply,
+): unknown {
+  const { query, headers = {}, status } = operation;
+  const given = {
+    params,
+    query: query && checked(query, request.query, 'The query'),
+    headers: Object.fromEntries(
+      Object.entries(headers).map(([name, schema]) => [name, headerOf(request, name, schema)]),
+    ),
+    body: bodyOf(operation, request.body),
+    request,
+  };
+  if (status !== undefined) reply.code(status);
+  return handler(given as unknown as Given<O, P>, reply);
+}
+
+/** Browsers that read an event stream send an empty `Last-Event-ID` while they have seen no event: that counts as none. */
+function headerOf(request: FastifyRequest, name: string, schema: z.ZodType): unknown {
+  const value = request.headers[name.toLowerCase()];
+  if (value === undefined || (value === '' && name === 'Last-Event-ID')) return undefined;
+  return checked(schema, value, `The ${name} header`);
+}
+
+/** Checks the body against its declaration. @throws SkeinError REQUEST_INVALID */
+function bodyOf({ body, readsBody }: Operation, value: unknown): unknown {
+  if (body === undefined || readsBody === true) return value;
+  if (body !== 'bytes') return checked(body, value, 'The body');
+  if (typeof value === 'object' && value !== null && Symbol.asyncIterator in value) return value;
+  throw new SkeinError(
+    'REQUEST_INVALID',
+    'The body must be the bytes of the file, with content-type application/octet-stream',
+    { status: 415 },
+  );
+}

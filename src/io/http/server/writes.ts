@@ -1,0 +1,16 @@
+/** What the routes of writes share: the request key, and the warning during a partition. */
+import type { NodeApi, WriteOptions } from '../../../runtime/api.ts';
+import { requestKeySchema } from './schemas.ts';
+import type { WarningJson } from '../views/common.ts';
+
+export const keyHeader = { 'Idempotency-Key': requestKeySchema } as const;
+
+export function keyOf(headers: { readonly 'Idempotency-Key': string | undefined }): WriteOptions {
+  const { 'Idempotency-Key': key } = headers;
+  return key === undefined ? {} : { requestKey: key.replaceAll('"', '') };
+}
+
+export function withWarning<T>(api: NodeApi, answer: T): T & WarningJson {
+  const warning = api.partitionWarning?.();
+  return { ...answer, ...(warning && { warning: { ...warning, nodes: [...warning.nodes] } }) };
+}

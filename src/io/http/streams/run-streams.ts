@@ -1,0 +1,215 @@
+/**
+ * Who follows runs over HTTP. However many there are, each event is written out once, and so is the run at its end; each reader
+ * gets the next text when it has taken the last ones, and who stays too far behind is cut off: it comes back with the id of its
+ * last event, and is told the rest.
+ */
+import type { FastifyReply } from 'fastify';
+import { isSkeinError, SkeinError } from '../../../errors.ts';
+import type { NodeApi } from '../../../runtime/api.ts';
+import { isFinalPhase } from '../../../runtime/node-api.ts';
+import { openEventStream, type EventStream } from './event-stream.ts';
+import { EventTexts, type Events, type EventText } from './event-texts.ts';
+import { jsonChunks } from '../server/large-json.ts';
+import { SSE_BUFFER_BYTES_MAX, SSE_STREAMS_MAX, SSE_TOTAL_BYTES_MAX } from '../limits.ts';
+import { presentSummary, shownRun } from '../views/runs.ts';
+import type { Standing } from './cluster-status.ts';
+
+/** So long after the last event it is asked whether the run has ended: the event may have been the reader's last one. */
+const QUIET_MS = 5000;
+/** The text of a run that has ended serves all who followed it. */
+const FINAL_KEPT_MS = 5000;
+
+export class RunStreams {
+  readonly #api: NodeApi;
+  readonly #streams: Set<EventStream>;
+  readonly #texts = new EventTexts();
+  readonly #finals = new Map<string, Promise<readonly Buffer[]>>();
+
+  readonly #standing: Standing;
+
+  /** @param streams all that are open at this node. */
+  constructor(api: NodeApi, streams: Set<EventStream>, standing: Standing) {
+    this.#api = api;
+    this.#streams = streams;
+    this.#standing = standing;
+  }
+
+  /**
+   * The events of one run until it is final, then a `final` event with the whole run; or of all for ever.
+   * @param runId '' = all. @param final how much of the run the last event tells. @throws SkeinError LIMIT_EXCEEDED
+   */
+  follow(
+    reply: FastifyReply,
+    runId: string,
+    after: number | undefined,
+    final: 'run' | 'summary' = 'run',
+  ): void {
+    this.#refuseMore();
+    reply.hijack();
+    const { stream, backlog } = this.#open(reply, () => unwatch());
+    const unwatch = this.#api.follow(runId, after, (events) => backlog.add(events));
+    this.#begin(stream, backlog, unwatch, runId, final);
+  }
+
+  /** The events of all runs and of the cluster, and how it stands. @throws SkeinError LIMIT_EXCEEDED */
+  followAll(reply: FastifyReply, after: number | undefined): void {
+    this.#refuseMore();
+    reply.hijack();
+    const { stream, backlog } = this.#open(reply, () => {
+      unwatch();
+      endStanding();
+    });
+    const endStanding = this.#standing.follow(stream);
+    const unwatch = this.#api.followAll(after, (events) => backlog.add(events));
+    this.#begin(stream, backlog, unwatch, '', 'summary');
+  }
+
+  #refuseMore(): void {
+    if (this.#streams.size >= SSE_STREAMS_MAX)
+      throw new SkeinError(
+        'LIMIT_EXCEEDED',
+        `${SSE_STREAMS_MAX} event streams are open at this node already`,
+      );
+  }
+
+  #open(
+    reply: FastifyReply,
+    closed: () => void,
+  ): { readonly stream: EventStream; readonly backlog: Backlog } {
+    const backlog = new Backlog(this.#texts, () => stream.cut());
+    const stream: EventStream = openEventStream({
+      response: reply.raw,
+      totalUnsentBytes: () =>
+        [...this.#streams].reduce((sum, other) => sum + other.unsentBytes(), 0),
+      onClose: () => {
+        this.#streams.delete(stream);
+        closed();
+        backlog.end();
+      },
+    });
+    this.#streams.add(stream);
+    return { stream, backlog };
+  }
+
+  #begin(
+    stream: EventStream,
+    backlog: Backlog,
+    unwatch: () => void,
+    runId: string,
+    final: 'run' | 'summary',
+  ): void {
+    if (backlog.ended) unwatch();
+    this.#tell(stream, backlog, runId, final).then(
+      () => stream.end(),
+      () => stream.end(),
+    );
+  }
+
+  async #tell(
+    stream: EventStream,
+    backlog: Backlog,
+    runId: string,
+    final: 'run' | 'summary',
+  ): Promise<void> {
+    while (!backlog.ended) {
+      const next = await backlog.next();
+      if (next !== undefined) {
+        this.#texts.sent(next.text);
+        await stream.sendText(next.text.bytes);
+      }
+      const mayBeOver = next === undefined || next.isEnd;
+      if (runId === '' || !mayBeOver || !(await this.#isFinal(runId))) continue;
+      if (final === 'run') await stream.sendPieces('final', await this.#final(runId));
+      else stream.send('final', presentSummary(await this.#api.summary(runId)));
+      return;
+    }
+  }
+
+  async #isFinal(runId: string): Promise<boolean> {
+    try {
+      // The leader may have told of the end before this node's own copy knows it.
+      const local = await this.#api.summary(runId);
+      return isFinalPhase(local.phase);
+    } catch (error) {
+      if (isSkeinError(error, 'RUN_NOT_FOUND')) throw error;
+      return false;
+    }
+  }
+
+  #final(runId: string): Promise<readonly Buffer[]> {
+    let final = this.#finals.get(runId);
+    if (final === undefined) {
+      final = this.#finalText(runId);
+      this.#finals.set(runId, final);
+      const forget = (): void =>
+        void setTimeout(() => this.#finals.delete(runId), FINAL_KEPT_MS).unref();
+      final.then(forget, forget);
+    }
+    return final;
+  }
+
+  async #finalText(runId: string): Promise<readonly Buffer[]> {
+    const chunks: Buffer[] = [];
+    for await (const chunk of jsonChunks(shownRun(await this.#api.run(runId)))) chunks.push(chunk);
+    return chunks;
+  }
+}
+
+interface Waiting {
+  readonly text: EventText;
+  /** Its last event is the end of a run. */
+  readonly isEnd: boolean;
+}
+
+/** What one reader has not been sent yet. */
+class Backlog {
+  readonly #texts: EventTexts;
+  readonly #tooMuch: () => void;
+  #waiting: Waiting[] = [];
+  #bytes = 0;
+  #caughtUp = false;
+  #wake: () => void = () => undefined;
+  ended = false;
+
+  constructor(texts: EventTexts, tooMuch: () => void) {
+    this.#texts = texts;
+    this.#tooMuch = tooMuch;
+  }
+
+  add(events: Events): void {
+    if (this.ended) return;
+    if (events.length === 0) this.#caughtUp = true;
+    else {
+      const text = this.#texts.take(events);
+      const last = events.at(-1)!;
+      this.#waiting.push({ text, isEnd: last.type === 'run' && isFinalPhase(last.phase) });
+      this.#bytes += text.bytes.byteLength;
+    }
+    if (this.#bytes > SSE_BUFFER_BYTES_MAX || this.#texts.heldBytes > SSE_TOTAL_BYTES_MAX)
+      this.#tooMuch();
+    this.#wake();
+  }
+
+  /** @returns undefined when that was all so far, or nothing has come for a while. */
+  async next(): Promise<Waiting | undefined> {
+    if (this.#waiting.length === 0 && !this.#caughtUp && !this.ended)
+      await new Promise<void>((resolve) => {
+        const timer = setTimeout(resolve, QUIET_MS).unref();
+        this.#wake = () => {
+          clearTimeout(timer);
+          resolve();
+        };
+      });
+    const next = this.#waiting.shift();
+    if (next === undefined) this.#caughtUp = false;
+    else this.#bytes -= next.text.bytes.byteLength;
+    return next;
+  }
+
+  end(): void {
+    this.ended = true;
+    for (const { text } of this.#waiting) this.#texts.sent(text);
+    this.#waiting = [];
+    this.#wake();
+  }
+}

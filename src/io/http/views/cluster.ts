@@ -1,0 +1,321 @@
+/** What answers tell of the cluster and its nodes. */
+import * as z from 'zod';
+import { type Capabilities, nodeCapabilities } from '../../../records/capabilities.ts';
+import { schemaOf } from '../../../records/json-schema.ts';
+import type {
+  Activity,
+  ClusterStatus,
+  NodeHistory,
+  NodeLoss,
+  NodeView,
+  NodeWork,
+} from '../../../runtime/api.ts';
+import { count, itemTitle, json, pauseSchema, presentPause, time, timeText } from './common.ts';
+
+const trouble = {
+  code: z.string().meta({ description: 'Such as disk-full' }),
+  text: z.string(),
+  forMs: z.number(),
+};
+export const nodeViewSchema = z
+  .strictObject({
+    nodeId: z.string(),
+    name: z.string(),
+    state: z.enum(['alive', 'suspect', 'draining', 'dead']),
+    role: z.enum(['leader', 'voter', 'standby', 'worker']),
+    self: z.boolean(),
+    addresses: z.array(z.string()),
+    capabilities: schemaOf(nodeCapabilities, json) as z.ZodType<Capabilities>,
+    slotsUsed: z.number(),
+    load: z.number(),
+    memoryUsed: count.exactOptional().meta({ description: 'Bytes; missing where it is not known' }),
+    diskFree: count
+      .exactOptional()
+      .meta({ description: 'Bytes on the disk of the data directory' }),
+    diskTotal: count.exactOptional(),
+    receiveBytesPerSecond: z
+      .number()
+      .meta({ description: 'Bytes of blobs a second, measured by what it fetched; 0: not yet' }),
+    lastSeenMs: z.number(),
+    version: z.string(),
+    troubles: z.array(z.strictObject(trouble)).optional(),
+  })
+  .meta({ id: 'Node' });
+export const nodeListSchema = z
+  .strictObject({ count, nodes: z.array(nodeViewSchema) })
+  .meta({ id: 'NodeList' });
+
+export const nodeWorkSchema = z
+  .strictObject({
+    count,
+    modules: z.array(
+      z.strictObject({
+        runId: z.string(),
+        shortId: z.string(),
+        run: z.string(),
+        module: z.string(),
+        title: itemTitle,
+        attempt: count,
+        startedAt: time,
+      }),
+    ),
+  })
+  .meta({ id: 'NodeWork' });
+
+const samples = z.array(z.number().nullable());
+export const nodeHistorySchema = z
+  .strictObject({
+    stepMs: z.number().meta({ description: 'Time between two positions; the last one is now' }),
+    load: samples,
+    slotsUsed: samples,
+    memoryUsed: samples.meta({ description: 'Bytes' }),
+    diskFree: samples.meta({ description: 'Bytes' }),
+  })
+  .meta({
+    id: 'NodeHistory',
+    description: 'The last ten minutes; null where nothing was heard of the node',
+  });
+
+const span = { from: time, to: time };
+export const activitySchema = z
+  .strictObject({
+    since: time,
+    now: time,
+    stepMs: z.number(),
+    bars: z.array(
+      z.strictObject({
+        node: z.string(),
+        run: z.string(),
+        name: z.string(),
+        module: z.string(),
+        state: z.enum(['running', 'succeeded', 'failed', 'lost', 'returned', 'stopped']),
+        ...span,
+      }),
+    ),
+    busy: z
+      .array(z.strictObject({ node: z.string(), at: time, ms: z.number(), failed: count }))
+      .meta({ description: 'Executions that took less than stepMs, by when they began' }),
+    led: z.array(z.strictObject({ node: z.string(), ...span })),
+  })
+  .meta({ id: 'Activity' });
+
+export const joinSchema = z
+  .strictObject({
+    commands: z.array(z.string()).meta({
+      description:
+        'What starts a node of this cluster on another machine, behind the key that `skein key show` prints; the likeliest first',
+    }),
+  })
+  .meta({ id: 'Join' });
+
+const affected = z.strictObject({
+  count,
+  modules: z.array(z.string()).meta({ description: 'The first ones, such as ab3d/encode' }),
+  bytes: count,
+});
+export const nodeLossSchema = z
+  .strictObject({
+    node: z.string(),
+    nodeId: z.string(),
+    summary: z.array(z.string()).meta({ description: 'All of it in sentences' }),
+    leads: z.boolean(),
+    successors: z
+      .array(z.string())
+      .meta({ description: 'Who could lead then; none: no majority is left' }),
+    lossesTolerated: count.meta({ description: 'Voters that may be lost after it' }),
+    restarted: affected.meta({ description: 'Executed there, and begun again elsewhere' }),
+    effectful: affected.meta({ description: 'The same, once they have certainly stopped there' }),
+    remade: affected.meta({ description: 'Done, and run again: only this node has their files' }),
+    failing: affected.meta({ description: 'The same, but effectful: their runs fail' }),
+    gone: affected.meta({ description: 'Of finished runs, whose files only this node has' }),
+    stranded: affected.meta({ description: 'Only this node has what they require' }),
+  })
+  .meta({ id: 'NodeLoss' });
+
+const seat = z.strictObject({ nodeId: z.string(), name: z.string(), alive: z.boolean() });
+export const statusSchema = z
+  .strictObject({
+    clusterName: z.string(),
+    node: z.strictObject({
+      nodeId: z.string(),
+      name: z.string(),
+      phase: z.enum(['seeking', 'joining', 'member', 'worker', 'stalled', 'stopping', 'damaged']),
+      version: z.string(),
+    }),
+    asOf: z.iso.datetime().exactOptional().meta({
+      description:
+        'When the node last heard a majority; missing while it does. What it knows is of then',
+    }),
+    cellId: z.string(),
+    term: count,
+    leader: z.string(),
+    leaderId: z.string(),
+    voters: z.array(seat),
+    standbys: z.array(seat),
+    quorum: z.boolean(),
+    lossesTolerated: count,
+    advice: z.string().meta({ description: 'Which machines may be lost now, in words' }),
+    safer: z
+      .string()
+      .exactOptional()
+      .meta({ description: 'What to do to be able to lose more; empty: nothing' }),
+    apart: z
+      .strictObject({
+        nodes: z.array(z.strictObject({ nodeId: z.string(), name: z.string() })),
+        yields: z.boolean().meta({
+          description:
+            'Those runs are left to them, until somebody says that they are gone for good',
+        }),
+      })
+      .exactOptional()
+      .meta({ description: 'Machines out of reach that may go on with runs that are here, too' }),
+    merges: z
+      .array(
+        z.strictObject({
+          nodeId: z.string(),
+          name: z.string().meta({ description: 'The node that reports the merge' }),
+          from: z.string().meta({ description: 'The cell that sends its runs' }),
+          into: z.string().meta({ description: 'The cell that imports them' }),
+          forMs: count,
+          runsLeft: count,
+          bytesLeft: count.meta({ description: 'Remaining bytes of the runs in transit' }),
+          blocked: z.strictObject({ code: z.string(), text: z.string() }).exactOptional().meta({
+            description:
+              'Why it makes no progress: unreachable, waiting, upgrade-needed, too-large or refused',
+          }),
+        }),
+      )
+      .exactOptional()
+      .meta({ description: 'Merges with other cells that are in progress or blocked' }),
+    commitIndex: count,
+    appliedIndex: count,
+    nodes: count,
+    slots: z.strictObject({ total: z.number(), used: z.number() }),
+    runs: z.strictObject({ live: count, finished: count }),
+    queuePaused: pauseSchema,
+    troubles: z
+      .array(z.strictObject({ nodeId: z.string(), name: z.string(), ...trouble }))
+      .optional(),
+    replication: z
+      .strictObject({
+        singleCopyFiles: count.meta({ description: 'Files that exactly one online node has' }),
+        singleCopyBytes: count,
+        offlineFiles: count.meta({ description: 'Files that only offline nodes have' }),
+        offlineBytes: count,
+        checking: z.boolean().meta({
+          description:
+            'The leader is still counting after a change of nodes; the numbers may be too low',
+        }),
+        outOfSpace: z.boolean().meta({
+          description: 'Some files cannot be copied because no other node has space for them',
+        }),
+      })
+      .exactOptional()
+      .meta({
+        description: 'Retained artifacts, logs and submitted files that lack a second copy',
+      }),
+    httpUrl: z.string(),
+  })
+  .meta({ id: 'Status' });
+
+export const healthSchema = z
+  .looseObject({ status: z.enum(['healthy', 'unhealthy']) })
+  .meta({ id: 'Health' });
+
+export type JoinJson = z.infer<typeof joinSchema>;
+export type NodeLossJson = z.infer<typeof nodeLossSchema>;
+export type NodeJson = z.infer<typeof nodeViewSchema>;
+export type NodeHistoryJson = z.infer<typeof nodeHistorySchema>;
+export type NodeWorkJson = z.infer<typeof nodeWorkSchema>;
+export type NodeListJson = z.infer<typeof nodeListSchema>;
+export type StatusJson = z.infer<typeof statusSchema>;
+
+/** Nodes of which something has changed, and ids of those that are forgotten. */
+export interface NodeChangesJson {
+  readonly nodes: readonly NodeJson[];
+  readonly gone: readonly string[];
+}
+
+export function presentNode({ troubles, ...node }: NodeView): NodeJson {
+  return {
+    ...node,
+    ...(troubles && { troubles: [...troubles] }),
+    addresses: [...node.addresses],
+  };
+}
+
+export type ActivityJson = z.infer<typeof activitySchema>;
+
+export function presentActivity(activity: Activity): ActivityJson {
+  const { bars, busy, led } = activity;
+  const spanned = <T extends { readonly from: number; readonly to: number }>(
+    one: T,
+  ): Omit<T, 'from' | 'to'> & { from: string | null; to: string | null } => ({
+    ...one,
+    from: timeText(one.from),
+    to: timeText(one.to),
+  });
+  return {
+    ...activity,
+    since: timeText(activity.since),
+    now: timeText(activity.now),
+    bars: bars.map(spanned),
+    busy: busy.map((one) => ({ ...one, at: timeText(one.at) })),
+    led: led.map(spanned),
+  };
+}
+
+export function presentHistory(history: NodeHistory): NodeHistoryJson {
+  const { stepMs, load, slotsUsed, memoryUsed, diskFree } = history;
+  return {
+    stepMs,
+    load: [...load],
+    slotsUsed: [...slotsUsed],
+    memoryUsed: [...memoryUsed],
+    diskFree: [...diskFree],
+  };
+}
+
+export function presentNodeWork({ count: total, modules }: NodeWork): NodeWorkJson {
+  return {
+    count: total,
+    modules: modules.map((module) => ({ ...module, startedAt: timeText(module.startedAt) })),
+  };
+}
+
+export function presentLoss({ successors, summary, ...loss }: NodeLoss): NodeLossJson {
+  const present = ({ count: amount, modules, bytes }: NodeLoss['gone']): NodeLossJson['gone'] => ({
+    count: amount,
+    modules: [...modules],
+    bytes,
+  });
+  return {
+    ...loss,
+    successors: [...successors],
+    summary: [...summary],
+    restarted: present(loss.restarted),
+    effectful: present(loss.effectful),
+    remade: present(loss.remade),
+    failing: present(loss.failing),
+    gone: present(loss.gone),
+    stranded: present(loss.stranded),
+  };
+}
+
+/** @param httpUrl where this node's HTTP listens, '' if only on its socket. */
+export function presentStatus(
+  { troubles, asOf, apart, merges, ...cluster }: ClusterStatus,
+  httpUrl: string,
+): StatusJson {
+  return {
+    ...cluster,
+    ...(asOf !== undefined && { asOf: new Date(asOf).toISOString() }),
+    ...(troubles && { troubles: [...troubles] }),
+    ...(apart && { apart: { ...apart, nodes: [...apart.nodes] } }),
+    ...(merges && { merges: [...merges] }),
+    voters: [...cluster.voters],
+    standbys: [...cluster.standbys],
+    queuePaused: presentPause(cluster.queuePaused),
+    httpUrl,
+  };
+}

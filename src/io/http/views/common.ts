@@ -1,0 +1,79 @@
+/**
+ * What the views of runs, nodes and files have in common. Answers hold the views of src/runtime/api.ts with times as
+ * RFC 3339 text (null = not yet). The schemas describe them in the OpenAPI document; tests hold real answers against them.
+ */
+import * as z from 'zod';
+import type { Json } from '../../../records/json.ts';
+import type { Pause } from '../../../core/cell/state/state.ts';
+
+export const time = z.iso.datetime().nullable();
+export const count = z.int().min(0);
+/** Without a schema that names itself, which generators of clients do not read. */
+export const json = z.custom<Json>(() => true).meta({ description: 'Any JSON value' });
+export const itemTitle = z.string().exactOptional().meta({
+  description: 'Of an item of `foreach` what people call it, which works in place of its name',
+});
+export const values = z.record(z.string(), json);
+
+export const pauseSchema = z
+  .strictObject({ reason: z.string(), at: time })
+  .nullable()
+  .meta({ description: 'Since when and why nothing new is executed; null when it is not paused' });
+
+export const marks = z
+  .strictObject({
+    mode: count.meta({ description: 'Who may read, write and execute it: nine bits' }),
+    changedUs: count.meta({ description: 'Time of last change, µs since 1970' }),
+  })
+  .meta({ description: 'What a file system says of a file besides what is in it' });
+
+export const problemSchema = z
+  .looseObject({
+    type: z.string(),
+    title: z.string(),
+    status: z.int(),
+    detail: z.string(),
+    code: z.string().optional(),
+    retryable: z.boolean().optional(),
+    hint: z.string().optional(),
+    problems: z.array(z.unknown()).optional(),
+  })
+  .meta({ id: 'Problem', description: 'RFC 9457' });
+
+export type ProblemJson = z.infer<typeof problemSchema>;
+
+/** Wall ms → RFC 3339; 0 → null. A stamp outside of what Date can hold counts as unknown. */
+export function timeText(ms: number): string | null {
+  return ms > 0 && ms < 8.64e15 ? new Date(ms).toISOString() : null;
+}
+
+export function presentPause(
+  pause: Pause | null,
+): { readonly reason: string; readonly at: string | null } | null {
+  return pause === null ? null : { reason: pause.reason, at: timeText(pause.at) };
+}
+
+/** Of a module that has any. */
+export const termsShape = {
+  if: z.string().exactOptional().meta({ description: 'Its condition, as it was written' }),
+  continueOnError: z
+    .boolean()
+    .exactOptional()
+    .meta({ description: 'The run does not fail for it' }),
+};
+
+const warningSchema = z
+  .strictObject({
+    nodes: z.array(z.strictObject({ nodeId: z.string(), name: z.string() })),
+    message: z.string(),
+  })
+  .meta({
+    id: 'PartitionWarning',
+    description: 'Present when unreachable nodes may run work without knowing of this write',
+  });
+
+export const warningShape = { warning: warningSchema.exactOptional() };
+
+export interface WarningJson {
+  readonly warning?: z.infer<typeof warningSchema>;
+}
