@@ -11,7 +11,7 @@ import { runRest } from '../../src/records/run.ts';
 import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import { memberId, nodeId } from '../../src/core/lib/ids.ts';
-import { decodeHello } from '../../src/io/libp2p/hello.ts';
+import { decodeHello } from '../../src/io/libp2p/channels/hello.ts';
 import { bareCommand, commandAtLevel } from '../../src/protocol/bare-files.ts';
 import { decodeBlob, encodeBlob } from '../../src/protocol/blob-codec.ts';
 import {

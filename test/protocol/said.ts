@@ -1,6 +1,6 @@
 /** What this version says of all samples, in base64: `released/COMMIT.json` keeps it of each released one. */
 import { LEVEL } from '../../src/core/cell/spec/level.ts';
-import { encodeHello } from '../../src/io/libp2p/hello.ts';
+import { encodeHello } from '../../src/io/libp2p/channels/hello.ts';
 import { WIRE_VERSION } from '../../src/io/libp2p/limits.ts';
 import { encodeBlob } from '../../src/protocol/blob-codec.ts';
 import { encodeBeacon, encodeBulk } from '../../src/protocol/bulk-codec.ts';

@@ -16,7 +16,7 @@ export const FRAME_BATCH_BYTES = 64 * 1024;
  * 64 KiB, so with two streams busy nothing piles up before the socket, and a heartbeat waits for no more than a few.
  */
 export const WRITE_BYTES = 32 * 1024;
-/** Largest frame that takes the short path (short-path.ts): far below what makes a socket ask its writer to wait. */
+/** Largest frame that takes the short path (fast-path.ts): far below what makes a socket ask its writer to wait. */
 export const SHORT_PATH_BYTES_MAX = 4 * 1024;
 /** A frame of empty messages must not become millions of callbacks. */
 export const FRAME_MESSAGES_MAX = 65_536;

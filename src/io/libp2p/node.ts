@@ -20,8 +20,8 @@ import {
   withoutZone,
   type Listening,
 } from './addresses.ts';
-import { networkCards } from './cards.ts';
-import { withCloneCheck, type CloneCheckInit } from './clone-check.ts';
+import { networkCards } from './discovery/interfaces.ts';
+import { withCloneCheck, type CloneCheckInit } from './discovery/clone-check.ts';
 import { gossipService } from './gossip.ts';
 import {
   CONNECTIONS_MAX,
@@ -39,7 +39,7 @@ import {
 import { libp2pLogger } from './logger.ts';
 import { noiseCipher } from './noise-cipher.ts';
 import { privateNetwork } from './protector.ts';
-import { withShortPath } from './short-path.ts';
+import { withShortPath } from './channels/fast-path.ts';
 import { tcpByCard } from './tcp-by-card.ts';
 import { cheapShortBuffers } from './tuning.ts';
 

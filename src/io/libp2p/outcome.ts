@@ -1,5 +1,5 @@
 /** What became of an attempt to connect, read from libp2p's errors. */
-import { CLONE_ERROR } from './clone-check.ts';
+import { CLONE_ERROR } from './discovery/clone-check.ts';
 
 export type DialFailure =
   /** A machine answered that nobody listens at that port. */

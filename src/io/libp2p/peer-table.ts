@@ -11,10 +11,10 @@ import type { NodeId } from '../../core/lib/ids.ts';
 import type { SkeinError } from '../../errors.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Channel, TransportEvents } from '../../ports/transport.ts';
-import { decodeHello, encodeHello, refusal, type Hello } from './hello.ts';
-import { readChannel } from './in-channel.ts';
+import { decodeHello, encodeHello, refusal, type Hello } from './channels/hello.ts';
+import { readChannel } from './channels/in-channel.ts';
 import { BOOTS_REMEMBERED_MAX, DIAL_TIMEOUT_MS, KNOWN_PEERS_MAX } from './limits.ts';
-import { Link } from './link.ts';
+import { Link } from './channels/link.ts';
 import type { Notes } from './notes.ts';
 import { sparingWindowUpdates } from './tuning.ts';
 

@@ -21,13 +21,13 @@ import {
   withoutZone,
   type Listening,
 } from './addresses.ts';
-import { Bootstrap } from './bootstrap.ts';
-import { networkCards, type Card } from './cards.ts';
-import { isLaterBoot, type CloneCheckInit } from './clone-check.ts';
-import { CloneProbe } from './clone-probe.ts';
+import { Bootstrap } from './discovery/bootstrap.ts';
+import { networkCards, type Card } from './discovery/interfaces.ts';
+import { isLaterBoot, type CloneCheckInit } from './discovery/clone-check.ts';
+import { CloneProbe } from './discovery/clone-probe.ts';
 import { Connector, type DialResult } from './connect.ts';
 import { Dialer } from './dialer.ts';
-import { Discovery } from './discovery.ts';
+import { Discovery } from './discovery/discovery.ts';
 import { Gossip } from './gossip.ts';
 import {
   ADDRESSES_KEPT_MS,
@@ -38,10 +38,10 @@ import {
   WIRE_VERSION,
   ZONES_TRIED_MAX,
 } from './limits.ts';
-import { versionAdvice } from './hello.ts';
-import { channels, protocolOf, spokenBy } from './link.ts';
+import { versionAdvice } from './channels/hello.ts';
+import { channels, protocolOf, spokenBy } from './channels/link.ts';
 import { startLibp2p, type ListenOptions, type SkeinLibp2p } from './node.ts';
-import type { Family } from './multicast.ts';
+import type { Family } from './discovery/multicast.ts';
 import { Notes } from './notes.ts';
 import { PeerTable } from './peer-table.ts';
 import { listensAt } from './listens.ts';

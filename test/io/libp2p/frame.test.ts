@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
 import { isSkeinError } from '../../../src/errors.ts';
-import { encodeFrame, FrameParser, splitPayload } from '../../../src/io/libp2p/frame.ts';
+import { encodeFrame, FrameParser, splitPayload } from '../../../src/io/libp2p/channels/frame.ts';
 import {
   FRAME_BYTES_MAX,
   FRAME_MESSAGES_MAX,

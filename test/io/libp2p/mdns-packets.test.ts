@@ -5,7 +5,12 @@ import { decode, encode } from 'dns-packet';
 import * as fc from 'fast-check';
 import { nodeId } from '../../../src/core/lib/ids.ts';
 import { MDNS_TEXT_BYTES_MAX } from '../../../src/io/libp2p/limits.ts';
-import { answer, heard, question, serviceTag } from '../../../src/io/libp2p/mdns-packets.ts';
+import {
+  answer,
+  heard,
+  question,
+  serviceTag,
+} from '../../../src/io/libp2p/discovery/mdns-packets.ts';
 
 const tag = serviceTag('skein');
 const self = nodeId('12D3KooWRdo3GLWPd6YBdr9CRAfr9vjF9wvqgiKDMnfx9b6H9k9q');

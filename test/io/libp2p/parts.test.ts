@@ -15,14 +15,14 @@ import {
   socketPlace,
 } from '../../../src/io/libp2p/addresses.ts';
 import { backoffMs } from '../../../src/io/libp2p/backoff.ts';
-import { FrameParser, splitPayload } from '../../../src/io/libp2p/frame.ts';
+import { FrameParser, splitPayload } from '../../../src/io/libp2p/channels/frame.ts';
 import {
   decodeHello,
   encodeHello,
   refusal,
   versionAdvice,
   type Hello,
-} from '../../../src/io/libp2p/hello.ts';
+} from '../../../src/io/libp2p/channels/hello.ts';
 import {
   ADDRESSES_PER_PEER_MAX,
   FRAME_BATCH_BYTES,
@@ -33,10 +33,10 @@ import {
   REDIAL_BACKOFF_MS_MAX,
   WIRE_VERSION,
 } from '../../../src/io/libp2p/limits.ts';
-import { spokenBy } from '../../../src/io/libp2p/link.ts';
+import { spokenBy } from '../../../src/io/libp2p/channels/link.ts';
 import { Notes } from '../../../src/io/libp2p/notes.ts';
 import { dialFailure } from '../../../src/io/libp2p/outcome.ts';
-import { SendQueue } from '../../../src/io/libp2p/send-queue.ts';
+import { SendQueue } from '../../../src/io/libp2p/channels/send-queue.ts';
 import type { Note } from '../../../src/ports/observer.ts';
 
 const hello: Hello = {

@@ -1,7 +1,7 @@
 /** The first frame of every stream: who speaks, of which boot, in which cluster and version. */
 import { decode, encode } from 'cborg';
-import { SkeinError } from '../../errors.ts';
-import { HELLO_BYTES_MAX } from './limits.ts';
+import { SkeinError } from '../../../errors.ts';
+import { HELLO_BYTES_MAX } from '../limits.ts';
 
 export interface Hello {
   readonly wireVersion: number;

@@ -6,11 +6,11 @@ import type { Stream } from '@libp2p/interface';
 import { messageStreamToDuplex } from '@libp2p/utils';
 import { decode } from 'it-length-prefixed';
 import { pipe } from 'it-pipe';
-import { SkeinError, isSkeinError } from '../../errors.ts';
-import type { Channel } from '../../ports/transport.ts';
+import { SkeinError, isSkeinError } from '../../../errors.ts';
+import type { Channel } from '../../../ports/transport.ts';
 import { FrameParser, readLength, splitPayload } from './frame.ts';
-import { FRAME_BYTES_MAX, HELLO_BYTES_MAX, LENGTH_BYTES } from './limits.ts';
-import { receiveOn } from './short-path.ts';
+import { FRAME_BYTES_MAX, HELLO_BYTES_MAX, LENGTH_BYTES } from '../limits.ts';
+import { receiveOn } from './fast-path.ts';
 
 export interface InChannelSink {
   /** @returns false to end the stream. @throws SkeinError FRAME_INVALID. */

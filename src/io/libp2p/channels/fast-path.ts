@@ -10,7 +10,7 @@
 import type { Socket } from 'node:net';
 import type { Stream, StreamMuxerFactory } from '@libp2p/interface';
 import { readLength } from './frame.ts';
-import { SHORT_PATH_BYTES_MAX } from './limits.ts';
+import { SHORT_PATH_BYTES_MAX } from '../limits.ts';
 
 /** Noise puts its length before each record, and a tag behind it. */
 const RECORD_HEAD_BYTES = 2;

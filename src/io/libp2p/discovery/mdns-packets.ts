@@ -4,10 +4,10 @@
  */
 import { AUTHORITATIVE_ANSWER, decode, encode, type Answer } from 'dns-packet';
 import { peerIdFromString } from '@libp2p/peer-id';
-import type { NodeId } from '../../core/lib/ids.ts';
-import { nodeId } from '../../core/lib/ids.ts';
-import { isLinkLocalIp6, peerOf, withZone } from './addresses.ts';
-import { MDNS_TEXT_BYTES_MAX, MDNS_TTL_S } from './limits.ts';
+import type { NodeId } from '../../../core/lib/ids.ts';
+import { nodeId } from '../../../core/lib/ids.ts';
+import { isLinkLocalIp6, peerOf, withZone } from '../addresses.ts';
+import { MDNS_TEXT_BYTES_MAX, MDNS_TTL_S } from '../limits.ts';
 
 const LABEL_LENGTH_MAX = 63;
 /** Of one text in a record. */

@@ -2,9 +2,9 @@
  * Frames of the hot channels: `u32 length | payload`, payload = `u32 length | message` repeated. All that was queued
  * for a peer within one turn of the event loop travels as one frame, so that encryption, muxer and socket are paid once.
  */
-import { SkeinError } from '../../errors.ts';
-import { MESSAGE_BYTES_MAX } from '../../protocol/limits.ts';
-import { FRAME_BYTES_MAX, FRAME_MESSAGES_MAX, LENGTH_BYTES } from './limits.ts';
+import { SkeinError } from '../../../errors.ts';
+import { MESSAGE_BYTES_MAX } from '../../../protocol/limits.ts';
+import { FRAME_BYTES_MAX, FRAME_MESSAGES_MAX, LENGTH_BYTES } from '../limits.ts';
 
 /** @param messages at most FRAME_MESSAGES_MAX and FRAME_BYTES_MAX in all; the sender sees to that. */
 export function encodeFrame(messages: readonly Uint8Array[]): Uint8Array {

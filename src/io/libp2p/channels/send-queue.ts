@@ -4,7 +4,7 @@ import {
   FRAME_MESSAGES_MAX,
   LENGTH_BYTES,
   QUEUE_MESSAGES_MAX,
-} from './limits.ts';
+} from '../limits.ts';
 import { encodeFrame } from './frame.ts';
 
 export class SendQueue {

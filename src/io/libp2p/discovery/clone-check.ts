@@ -9,7 +9,7 @@ import type {
   PeerId,
   SecuredConnection,
 } from '@libp2p/interface';
-import { CLONE_CHECK_MS, HELLO_BYTES_MAX } from './limits.ts';
+import { CLONE_CHECK_MS, HELLO_BYTES_MAX } from '../limits.ts';
 
 /** Identifies one process. */
 export interface Boot {

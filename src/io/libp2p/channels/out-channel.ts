@@ -5,13 +5,13 @@
 import type { Stream } from '@libp2p/interface';
 import { messageStreamToDuplex } from '@libp2p/utils';
 import { pipe } from 'it-pipe';
-import type { Channel } from '../../ports/transport.ts';
-import type { Clock, Timer } from '../../ports/clock.ts';
-import { backoffMs } from './backoff.ts';
+import type { Channel } from '../../../ports/transport.ts';
+import type { Clock, Timer } from '../../../ports/clock.ts';
+import { backoffMs } from '../backoff.ts';
 import { encodeFrame } from './frame.ts';
-import { QUEUE_BYTES_MAX, STREAM_REOPEN_MS, WRITE_BYTES } from './limits.ts';
+import { QUEUE_BYTES_MAX, STREAM_REOPEN_MS, WRITE_BYTES } from '../limits.ts';
 import { SendQueue } from './send-queue.ts';
-import { sendOn } from './short-path.ts';
+import { sendOn } from './fast-path.ts';
 
 export interface OutChannelInit {
   readonly channel: Channel;

@@ -1,16 +1,16 @@
 /** One connection to a peer: our three outgoing channels, and what the peer's hello said. */
 import type { Connection } from '@libp2p/interface';
-import type { NodeId } from '../../core/lib/ids.ts';
-import { nodeId } from '../../core/lib/ids.ts';
-import type { Channel } from '../../ports/transport.ts';
-import type { Clock, Timer } from '../../ports/clock.ts';
+import type { NodeId } from '../../../core/lib/ids.ts';
+import { nodeId } from '../../../core/lib/ids.ts';
+import type { Channel } from '../../../ports/transport.ts';
+import type { Clock, Timer } from '../../../ports/clock.ts';
 import type { Hello } from './hello.ts';
 import {
   HELLO_TIMEOUT_MS,
   REFUSAL_LINGER_MS,
   STREAMS_PER_CHANNEL_MAX,
   WIRE_VERSION,
-} from './limits.ts';
+} from '../limits.ts';
 import {
   BulkOutChannel,
   HotOutChannel,

@@ -5,13 +5,13 @@
  */
 import type { PeerDiscovery, PeerInfo, Startable } from '@libp2p/interface';
 import { mdns, type MulticastDNSComponents } from '@libp2p/mdns';
-import { nodeId, type NodeId } from '../../core/lib/ids.ts';
-import type { Clock, Timer } from '../../ports/clock.ts';
-import { networkCards, type Card } from './cards.ts';
-import { MDNS_ANSWER_AGAIN_MS, MDNS_INTERVAL_MS, MDNS_SEEKING_MS } from './limits.ts';
+import { nodeId, type NodeId } from '../../../core/lib/ids.ts';
+import type { Clock, Timer } from '../../../ports/clock.ts';
+import { networkCards, type Card } from './interfaces.ts';
+import { MDNS_ANSWER_AGAIN_MS, MDNS_INTERVAL_MS, MDNS_SEEKING_MS } from '../limits.ts';
 import { answer, heard, question, serviceTag } from './mdns-packets.ts';
 import { Multicast, type Family } from './multicast.ts';
-import type { Notes } from './notes.ts';
+import type { Notes } from '../notes.ts';
 
 export interface DiscoveryInit {
   readonly self: NodeId;

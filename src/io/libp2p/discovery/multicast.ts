@@ -3,8 +3,8 @@
  * network card of its choice, so each packet is sent by every card in turn.
  */
 import { createSocket, type Socket } from 'node:dgram';
-import type { Card } from './cards.ts';
-import { MDNS_CARDS_MAX, MDNS_PORT } from './limits.ts';
+import type { Card } from './interfaces.ts';
+import { MDNS_CARDS_MAX, MDNS_PORT } from '../limits.ts';
 
 export type Family = 4 | 6;
 

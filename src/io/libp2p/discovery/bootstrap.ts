@@ -3,13 +3,13 @@
  * known after the first handshake, so an entry counts as reached while the peers found at its addresses are connected.
  */
 import { lookup } from 'node:dns/promises';
-import type { NodeId } from '../../core/lib/ids.ts';
-import type { Clock, Timer } from '../../ports/clock.ts';
-import { bareAddress, hostPort, peerOf } from './addresses.ts';
-import { backoffMs } from './backoff.ts';
-import { REDIAL_BACKOFF_MS_MAX, RESOLVED_MAX } from './limits.ts';
-import type { Notes } from './notes.ts';
-import type { DialFailure } from './outcome.ts';
+import type { NodeId } from '../../../core/lib/ids.ts';
+import type { Clock, Timer } from '../../../ports/clock.ts';
+import { bareAddress, hostPort, peerOf } from '../addresses.ts';
+import { backoffMs } from '../backoff.ts';
+import { REDIAL_BACKOFF_MS_MAX, RESOLVED_MAX } from '../limits.ts';
+import type { Notes } from '../notes.ts';
+import type { DialFailure } from '../outcome.ts';
 
 export interface BootstrapInit {
   /** Multiaddrs. */
