@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { nodeId, type Cid } from '../../src/core/lib/ids.ts';
 import { BLOB_CHUNK_BYTES } from '../../src/protocol/limits.ts';
-import { Asks } from '../../src/runtime/blobs/asks.ts';
+import { Asks } from '../../src/runtime/blobs/transfer/chunk-requests.ts';
 import { ANSWER_STALL_MS, ANSWER_TURN_MS } from '../../src/runtime/blobs/limits.ts';
 import { FakeContext } from './fake-context.ts';
 

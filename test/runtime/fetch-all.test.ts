@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { Cid } from '../../src/core/lib/ids.ts';
 import type { Blobs } from '../../src/runtime/blobs/blobs.ts';
-import { fetchAll } from '../../src/runtime/blobs/fetch-all.ts';
+import { fetchAll } from '../../src/runtime/blobs/transfer/fetch-all.ts';
 import { WISHED_AT_ONCE } from '../../src/runtime/blobs/limits.ts';
 
 const names = (count: number): Cid[] => Array.from({ length: count }, (_, at) => `c${at}` as Cid);

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { LINE_KNOWN_MS } from '../../src/runtime/blobs/limits.ts';
-import { LineRate } from '../../src/runtime/blobs/line-rate.ts';
+import { LineRate } from '../../src/runtime/blobs/transfer/line-rate.ts';
 
 const KIB = 1024;
 

@@ -11,8 +11,8 @@ import {
   PACKS_MAX,
   PACKS_RESERVED,
 } from '../../src/runtime/blobs/limits.ts';
-import { RateLimit } from '../../src/runtime/blobs/rate-limit.ts';
-import { BlobServer } from '../../src/runtime/blobs/server.ts';
+import { RateLimit } from '../../src/runtime/blobs/transfer/rate-limit.ts';
+import { BlobServer } from '../../src/runtime/blobs/transfer/server.ts';
 import type { SimNode } from '../../sim/sim-node.ts';
 import { file, Lab, MIB, type File } from './blob-lab.ts';
 import { FakeContext } from './fake-context.ts';

@@ -6,7 +6,7 @@ import { nodeId } from '../../src/core/lib/ids.ts';
 import { BLOB_PIECE_BYTES } from '../../src/protocol/limits.ts';
 import type { Piece } from '../../src/protocol/piece-codec.ts';
 import { PIECE_COST_BYTES, PIECES_WAITING_BYTES_MAX } from '../../src/runtime/blobs/limits.ts';
-import { PieceQueue } from '../../src/runtime/blobs/piece-queue.ts';
+import { PieceQueue } from '../../src/runtime/blobs/transfer/piece-queue.ts';
 import { FakeContext } from './fake-context.ts';
 
 const peer = nodeId('peer');

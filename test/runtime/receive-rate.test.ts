@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { nodeId, type Cid } from '../../src/core/lib/ids.ts';
-import { Asks } from '../../src/runtime/blobs/asks.ts';
+import { Asks } from '../../src/runtime/blobs/transfer/chunk-requests.ts';
 import { RATE_ANSWER_BYTES_MIN, RATE_SAMPLE_BYTES } from '../../src/runtime/blobs/limits.ts';
 import { coarse } from '../../src/runtime/leader/plannable.ts';
 import { FakeContext } from './fake-context.ts';

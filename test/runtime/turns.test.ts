@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
-import { Turns } from '../../src/runtime/blobs/turns.ts';
+import { Turns } from '../../src/runtime/blobs/transfer/send-queue.ts';
 
 interface Answer {
   readonly id: number;

@@ -15,7 +15,7 @@ import { decodeDetailsInSlices, encodeDetailsInSlices } from '../../protocol/det
 import { encodePack, packedBytes } from '../../protocol/pack-codec.ts';
 import { decodeTreeInSlices, encodeTreeInSlices } from '../../protocol/tree-codec.ts';
 import type { Blobs } from '../../runtime/blobs/blobs.ts';
-import { fetchAll } from '../../runtime/blobs/fetch-all.ts';
+import { fetchAll } from '../../runtime/blobs/transfer/fetch-all.ts';
 import { run } from '../../runtime/flow.ts';
 import { inParallel } from '../in-parallel.ts';
 import { inSlices } from '../in-slices.ts';

@@ -7,19 +7,19 @@ import type { BlobMessage, CacheMessage } from '../../protocol/blob-codec.ts';
 import { readCid } from '../../protocol/cid.ts';
 import { TREE_BYTES_MAX } from '../../protocol/limits.ts';
 import type { NodeContext } from '../context.ts';
-import { Asks } from './asks.ts';
+import { Asks } from './transfer/chunk-requests.ts';
 import { CopyRequests } from './copy-requests.ts';
-import { Fetch } from './fetch.ts';
+import { Fetch } from './transfer/fetch.ts';
 import { InventoryRequests } from './inventory-requests.ts';
 import { Inventory } from './inventory.ts';
 import { Keeper } from './keeper.ts';
 import { COMPARED_MAX, REPAIR_BYTES_PER_SECOND } from './limits.ts';
-import { Packs } from './packs.ts';
+import { Packs } from './transfer/packs.ts';
 import { recentMsOf, type BlobRoom } from './quota.ts';
-import { RateLimit } from './rate-limit.ts';
-import { BlobServer } from './server.ts';
+import { RateLimit } from './transfer/rate-limit.ts';
+import { BlobServer } from './transfer/server.ts';
 import { Verifier, type VerifyDone } from './verifier.ts';
-import { Wishes, type FetchDone, type Memory, type Urgency } from './wishes.ts';
+import { Wishes, type FetchDone, type Memory, type Urgency } from './transfer/wanted-blobs.ts';
 
 export type { FetchDone, Urgency };
 

@@ -9,7 +9,7 @@ import { isSkeinError } from '../../errors.ts';
 import type { BlobMessage, KeptState } from '../../protocol/blob-codec.ts';
 import type { NodeContext } from '../context.ts';
 import type { Blobs, Urgency } from './blobs.ts';
-import { fetchAll } from './fetch-all.ts';
+import { fetchAll } from './transfer/fetch-all.ts';
 import { KEEPS_MAX } from './limits.ts';
 import { recentMsOf } from './quota.ts';
 import { readTree } from './read-tree.ts';

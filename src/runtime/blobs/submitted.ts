@@ -9,7 +9,7 @@ import { isSkeinError, SkeinError, type ErrorCode } from '../../errors.ts';
 import { checkedCid } from '../../protocol/cid.ts';
 import type { NodeContext } from '../context.ts';
 import type { Blobs } from './blobs.ts';
-import { fetchAll } from './fetch-all.ts';
+import { fetchAll } from './transfer/fetch-all.ts';
 import { readFiles } from './read-tree.ts';
 
 type Done = (error?: Error) => void;

@@ -13,7 +13,7 @@ import type { Execution, Executor } from '../../ports/executor.ts';
 import type { Timer } from '../../ports/clock.ts';
 import type { NodeContext } from '../context.ts';
 import type { Blobs } from '../blobs/blobs.ts';
-import { fetchAll } from '../blobs/fetch-all.ts';
+import { fetchAll } from '../blobs/transfer/fetch-all.ts';
 import { reportList } from '../blobs/list-digests.ts';
 import { readFiles } from '../blobs/read-tree.ts';
 import type { Caches } from '../caches/caches.ts';

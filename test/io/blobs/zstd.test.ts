@@ -14,7 +14,9 @@ import { decodePiece, encodePiece } from '../../../src/protocol/piece-codec.ts';
 const found = zstdCompressor();
 const skip = found === undefined ? 'this Node.js has no zstd' : false;
 const zstd = found as Compressor;
-const source = readFileSync(new URL('../../../src/runtime/blobs/fetch.ts', import.meta.url));
+const source = readFileSync(
+  new URL('../../../src/runtime/blobs/transfer/fetch.ts', import.meta.url),
+);
 
 function compress(bytes: Uint8Array): Promise<Uint8Array | undefined> {
   return new Promise((resolve) => zstd.compress(bytes, resolve));

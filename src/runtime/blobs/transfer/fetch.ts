@@ -3,30 +3,30 @@
  * missing chunks from other nodes. Each chunk is compared with its digest before it is stored
  * (`#intactChunk`). When a part is read back later, it is compared again.
  */
-import { equalBytes } from '../../core/lib/bytes.ts';
-import type { Cid, NodeId } from '../../core/lib/ids.ts';
-import { isSkeinError, SkeinError } from '../../errors.ts';
-import type { BlobStore } from '../../ports/blobs.ts';
-import { isDiskFull } from '../../ports/disk.ts';
-import type { BlobMessage } from '../../protocol/blob-codec.ts';
+import { equalBytes } from '../../../core/lib/bytes.ts';
+import type { Cid, NodeId } from '../../../core/lib/ids.ts';
+import { isSkeinError, SkeinError } from '../../../errors.ts';
+import type { BlobStore } from '../../../ports/blobs.ts';
+import { isDiskFull } from '../../../ports/disk.ts';
+import type { BlobMessage } from '../../../protocol/blob-codec.ts';
 import {
   chunkDigest,
   chunkLength,
   layoutOfManifest,
   layoutOfRaw,
   type BlobLayout,
-} from '../../protocol/blob-manifest.ts';
-import { DIGEST_BYTES, readCid } from '../../protocol/cid.ts';
-import { BLOB_CHUNK_BYTES } from '../../protocol/limits.ts';
-import type { NodeContext } from '../context.ts';
-import { attempt, run, wait, type Flow } from '../flow.ts';
-import type { Answered, AskFailure, Asks } from './asks.ts';
+} from '../../../protocol/blob-manifest.ts';
+import { DIGEST_BYTES, readCid } from '../../../protocol/cid.ts';
+import { BLOB_CHUNK_BYTES } from '../../../protocol/limits.ts';
+import type { NodeContext } from '../../context.ts';
+import { attempt, run, wait, type Flow } from '../../flow.ts';
+import type { Answered, AskFailure, Asks } from './chunk-requests.ts';
 import { ChunkSet } from './chunk-set.ts';
 import { FetchPlan, type Pick, type Said } from './fetch-plan.ts';
 import { HolderSearch } from './holder-search.ts';
-import { FIND_TIMEOUT_MS, HOLDER_REST_MS, INTERESTED_MAX } from './limits.ts';
-import type { BlobRoom } from './quota.ts';
-import { Trust } from './trust.ts';
+import { FIND_TIMEOUT_MS, HOLDER_REST_MS, INTERESTED_MAX } from '../limits.ts';
+import type { BlobRoom } from '../quota.ts';
+import { Trust } from './holder-trust.ts';
 
 export interface FetchInit {
   readonly context: NodeContext;

@@ -3,11 +3,11 @@
  * of zeros hundreds of them. About one piece is decompressed a turn, so that heartbeats pass in
  * between. Later pieces wait in their order.
  */
-import type { NodeId } from '../../core/lib/ids.ts';
-import { BLOB_PIECE_BYTES } from '../../protocol/limits.ts';
-import type { Piece } from '../../protocol/piece-codec.ts';
-import type { NodeContext } from '../context.ts';
-import { PIECE_COST_BYTES, PIECES_WAITING_BYTES_MAX } from './limits.ts';
+import type { NodeId } from '../../../core/lib/ids.ts';
+import { BLOB_PIECE_BYTES } from '../../../protocol/limits.ts';
+import type { Piece } from '../../../protocol/piece-codec.ts';
+import type { NodeContext } from '../../context.ts';
+import { PIECE_COST_BYTES, PIECES_WAITING_BYTES_MAX } from '../limits.ts';
 
 interface Waiting {
   readonly from: NodeId;

@@ -2,11 +2,11 @@
  * Blobs that are wanted and not here: who waits for each, which of them are being fetched, and how
  * much memory that takes.
  */
-import type { Cid, NodeId } from '../../core/lib/ids.ts';
-import { SkeinError } from '../../errors.ts';
-import { readCid } from '../../protocol/cid.ts';
-import { PACK_ASKED_MAX } from '../../protocol/limits.ts';
-import type { NodeContext } from '../context.ts';
+import type { Cid, NodeId } from '../../../core/lib/ids.ts';
+import { SkeinError } from '../../../errors.ts';
+import { readCid } from '../../../protocol/cid.ts';
+import { PACK_ASKED_MAX } from '../../../protocol/limits.ts';
+import type { NodeContext } from '../../context.ts';
 import type { Fetch } from './fetch.ts';
 import {
   FETCH_BYTES_MAX,
@@ -17,7 +17,7 @@ import {
   PACK_LOOKED_MAX,
   PACKS_MAX,
   PACKS_RESERVED,
-} from './limits.ts';
+} from '../limits.ts';
 import type { PackSource, Rest } from './packs.ts';
 
 export type FetchDone = (error: Error | undefined, size: number) => void;

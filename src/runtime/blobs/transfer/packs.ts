@@ -3,16 +3,16 @@
  * it, another for its bytes and an answer, which is more work than its bytes are. A node puts those
  * into the pack that it has; the others are fetched alone.
  */
-import { equalBytes } from '../../core/lib/bytes.ts';
-import type { Cid, NodeId } from '../../core/lib/ids.ts';
-import type { BlobStore } from '../../ports/blobs.ts';
-import type { BlobMessage } from '../../protocol/blob-codec.ts';
-import { readCid } from '../../protocol/cid.ts';
-import { decodePack, packedBytes, type PackedFile } from '../../protocol/pack-codec.ts';
-import type { NodeContext } from '../context.ts';
-import type { Answered, AskFailure, Asks } from './asks.ts';
-import { PACK_ANSWER_BYTES_MAX, PACK_REST_MS } from './limits.ts';
-import type { BlobRoom } from './quota.ts';
+import { equalBytes } from '../../../core/lib/bytes.ts';
+import type { Cid, NodeId } from '../../../core/lib/ids.ts';
+import type { BlobStore } from '../../../ports/blobs.ts';
+import type { BlobMessage } from '../../../protocol/blob-codec.ts';
+import { readCid } from '../../../protocol/cid.ts';
+import { decodePack, packedBytes, type PackedFile } from '../../../protocol/pack-codec.ts';
+import type { NodeContext } from '../../context.ts';
+import type { Answered, AskFailure, Asks } from './chunk-requests.ts';
+import { PACK_ANSWER_BYTES_MAX, PACK_REST_MS } from '../limits.ts';
+import type { BlobRoom } from '../quota.ts';
 
 export interface PacksInit {
   readonly context: NodeContext;

@@ -1,7 +1,7 @@
 /** Fetches many blobs for one purpose, such as the files of a list. */
-import type { Cid } from '../../core/lib/ids.ts';
-import type { Blobs, FetchOptions } from './blobs.ts';
-import { WISHED_AT_ONCE } from './limits.ts';
+import type { Cid } from '../../../core/lib/ids.ts';
+import type { Blobs, FetchOptions } from '../blobs.ts';
+import { WISHED_AT_ONCE } from '../limits.ts';
 
 /**
  * Fetches blobs, a bounded number at a time: 100,000 wishes at once would hold up the event loop,

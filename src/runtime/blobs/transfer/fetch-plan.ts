@@ -5,8 +5,8 @@
  * that fewest others have. So when five nodes fetch a blob at once, it leaves its origin about
  * once, and they give each other the rest.
  */
-import type { NodeId } from '../../core/lib/ids.ts';
-import { CHUNKS_PER_HOLDER, TAKEN_MS } from './limits.ts';
+import type { NodeId } from '../../../core/lib/ids.ts';
+import { CHUNKS_PER_HOLDER, TAKEN_MS } from '../limits.ts';
 import { ChunkSet } from './chunk-set.ts';
 
 export interface Holder {

@@ -2,8 +2,8 @@
  * Which nodes a fetch may still ask. A node that says that it has a blob and does not give it is
  * asked no more after a while, or the fetch would never end.
  */
-import type { NodeId } from '../../core/lib/ids.ts';
-import { DAMAGED_CHUNKS_MAX, FAULTS_MAX } from './limits.ts';
+import type { NodeId } from '../../../core/lib/ids.ts';
+import { DAMAGED_CHUNKS_MAX, FAULTS_MAX } from '../limits.ts';
 
 export class Trust {
   /** How many answers each node has failed to give since its last good one. */

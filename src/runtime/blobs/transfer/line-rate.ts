@@ -2,7 +2,12 @@
  * Measures how fast the line to one peer is: by how much the queue shrinks while bytes wait in it.
  * A line without a queue says nothing about its speed.
  */
-import { LINE_KNOWN_MS, LINE_SAMPLE_BYTES, LINE_SAMPLE_MS, LINE_STANDING_BYTES } from './limits.ts';
+import {
+  LINE_KNOWN_MS,
+  LINE_SAMPLE_BYTES,
+  LINE_SAMPLE_MS,
+  LINE_STANDING_BYTES,
+} from '../limits.ts';
 
 export class LineRate {
   #bytesPerMs = 0;

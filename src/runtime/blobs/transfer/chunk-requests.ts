@@ -2,13 +2,13 @@
  * Questions to other nodes for chunks, manifests and packs. The pieces of each answer are put
  * together here until it is complete.
  */
-import type { Cid, NodeId } from '../../core/lib/ids.ts';
-import type { BlobHasher, BlobStore } from '../../ports/blobs.ts';
-import type { BlobMessage } from '../../protocol/blob-codec.ts';
-import { BLOB_CHUNK_BYTES } from '../../protocol/limits.ts';
-import type { Piece } from '../../protocol/piece-codec.ts';
-import type { NodeContext } from '../context.ts';
-import { ANSWER_STALL_MS, ANSWER_TURN_MS, SPARE_CHUNKS_MAX } from './limits.ts';
+import type { Cid, NodeId } from '../../../core/lib/ids.ts';
+import type { BlobHasher, BlobStore } from '../../../ports/blobs.ts';
+import type { BlobMessage } from '../../../protocol/blob-codec.ts';
+import { BLOB_CHUNK_BYTES } from '../../../protocol/limits.ts';
+import type { Piece } from '../../../protocol/piece-codec.ts';
+import type { NodeContext } from '../../context.ts';
+import { ANSWER_STALL_MS, ANSWER_TURN_MS, SPARE_CHUNKS_MAX } from '../limits.ts';
 import { PieceQueue } from './piece-queue.ts';
 import { ReceiveRate } from './receive-rate.ts';
 

@@ -2,7 +2,7 @@
  * Measures how fast this node receives blobs. The planner needs it to estimate how long inputs take
  * to come. Only fetches that happen anyway are measured.
  */
-import { RATE_ANSWER_BYTES_MIN, RATE_SAMPLE_BYTES, RATE_WEIGHT } from './limits.ts';
+import { RATE_ANSWER_BYTES_MIN, RATE_SAMPLE_BYTES, RATE_WEIGHT } from '../limits.ts';
 
 export class ReceiveRate {
   #bytesPerSecond = 0;

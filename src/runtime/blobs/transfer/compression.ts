@@ -7,9 +7,9 @@
  * further failure. Otherwise a gigabyte of film would keep the garbage collector busy, since each
  * try takes memory.
  */
-import type { Cid, NodeId } from '../../core/lib/ids.ts';
-import type { Compressor } from '../../ports/compressor.ts';
-import type { NodeContext } from '../context.ts';
+import type { Cid, NodeId } from '../../../core/lib/ids.ts';
+import type { Compressor } from '../../../ports/compressor.ts';
+import type { NodeContext } from '../../context.ts';
 import { LineRate } from './line-rate.ts';
 import {
   COMPRESS_AGAIN_BYTES,
@@ -22,7 +22,7 @@ import {
   SEND_AHEAD_BYTES,
   SEND_AHEAD_UNKNOWN_BYTES,
   SLOWNESS_KNOWN_MS,
-} from './limits.ts';
+} from '../limits.ts';
 import type { RateLimit } from './rate-limit.ts';
 
 /** What compression has to know about an answer, and what it notes there. */

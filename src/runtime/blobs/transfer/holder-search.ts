@@ -1,7 +1,7 @@
 /** Asks other nodes whether they have a blob, again and again until somebody who fetches it knows enough. */
-import type { NodeId } from '../../core/lib/ids.ts';
+import type { NodeId } from '../../../core/lib/ids.ts';
 import type { FetchInit } from './fetch.ts';
-import { FIND_AGAIN_MS, HINT_MS } from './limits.ts';
+import { FIND_AGAIN_MS, HINT_MS } from '../limits.ts';
 
 export class HolderSearch {
   readonly #init: Pick<FetchInit, 'context' | 'cid' | 'holders' | 'send'>;

@@ -3,13 +3,13 @@
  * taken the one before it, so a slow peer costs no memory. Blobs take turns, so that a small file
  * does not wait for a large one.
  */
-import type { Cid, NodeId } from '../../core/lib/ids.ts';
-import type { BlobStore } from '../../ports/blobs.ts';
-import type { BlobMessage } from '../../protocol/blob-codec.ts';
-import { needsManifest } from '../../protocol/blob-manifest.ts';
-import { BLOB_CHUNK_BYTES, BLOB_PIECE_BYTES } from '../../protocol/limits.ts';
-import { encodePack, type PackedFile } from '../../protocol/pack-codec.ts';
-import type { NodeContext } from '../context.ts';
+import type { Cid, NodeId } from '../../../core/lib/ids.ts';
+import type { BlobStore } from '../../../ports/blobs.ts';
+import type { BlobMessage } from '../../../protocol/blob-codec.ts';
+import { needsManifest } from '../../../protocol/blob-manifest.ts';
+import { BLOB_CHUNK_BYTES, BLOB_PIECE_BYTES } from '../../../protocol/limits.ts';
+import { encodePack, type PackedFile } from '../../../protocol/pack-codec.ts';
+import type { NodeContext } from '../../context.ts';
 import { Compression, type Compressible } from './compression.ts';
 import {
   PACK_ANSWER_BYTES_MAX,
@@ -17,9 +17,9 @@ import {
   READ_TOGETHER_MAX,
   SEND_AGAIN_MS,
   SERVED_PER_PEER_MAX,
-} from './limits.ts';
+} from '../limits.ts';
 import type { RateLimit } from './rate-limit.ts';
-import { Turns } from './turns.ts';
+import { Turns } from './send-queue.ts';
 
 export interface ServerInit {
   readonly context: NodeContext;
