@@ -3,7 +3,7 @@
  * link needs longer for it than a request waits before it is sent again, and yet the run crosses the link once per purpose.
  */
 import type { ModuleSpec } from '../../src/core/cell/spec/types.ts';
-import { mergeViews } from '../../src/runtime/client/merge-views.ts';
+import { mergeViews } from '../../src/runtime/client/views/merge-views.ts';
 import type { SimNode } from '../sim-node.ts';
 import { CHANNEL_QUEUE_BYTES_MAX } from '../network-options.ts';
 import { modulesOf } from '../stage.ts';

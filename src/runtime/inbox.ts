@@ -11,7 +11,7 @@ import type { Blobs } from './blobs/blobs.ts';
 import type { Caches } from './caches/caches.ts';
 import type { CellHost } from './cell-host.ts';
 import type { Gateway } from './client/gateway.ts';
-import type { WatchClient, WatchServer } from './client/watch.ts';
+import type { WatchClient, WatchServer } from './client/events/watch.ts';
 import type { Discovery } from './cluster/discovery.ts';
 import type { Envoy } from './cluster/envoy.ts';
 import type { Leaver } from './cluster/leaver.ts';

@@ -51,16 +51,16 @@ import type {
   WriteOptions,
 } from './api.ts';
 import { cacheViews } from './caches/view.ts';
-import { withoutLeader, withGossip } from './client/explanations.ts';
+import { withoutLeader, withGossip } from './client/views/explanations.ts';
 import type { NodeRuntime } from './node-runtime.ts';
-import { mergeViews } from './client/merge-views.ts';
-import { nodeViews } from './client/node-views.ts';
-import { listOfViews } from './client/run-list.ts';
-import type { RunPlace } from './client/run-followers.ts';
+import { mergeViews } from './client/views/merge-views.ts';
+import { nodeViews } from './client/views/node-views.ts';
+import { listOfViews } from './client/views/run-list.ts';
+import type { RunPlace } from './client/events/run-followers.ts';
 import { partitionWarning } from './client/partition-warning.ts';
 import { checkedTable, checkRowAddress, encodedValue } from './client/table-requests.ts';
 import { tablesUnavailable } from './client/tables.ts';
-import { oneByOne } from './client/watch.ts';
+import { oneByOne } from './client/events/watch.ts';
 import { writeId } from './client/write-ids.ts';
 
 /** Before a run that is to be watched is asked for again. */

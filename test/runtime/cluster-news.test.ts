@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { nodeId } from '../../src/core/lib/ids.ts';
 import type { ClusterEvent, RunEvent } from '../../src/runtime/api.ts';
-import { EventFeed, EVERYTHING } from '../../src/runtime/client/event-feed.ts';
+import { EventFeed, EVERYTHING } from '../../src/runtime/client/events/event-feed.ts';
 import { module, TestCell } from '../core/cell/cells.ts';
 
 type Told = RunEvent | ClusterEvent;

@@ -8,7 +8,7 @@ import type { SimNode } from '../../sim/sim-node.ts';
 import type { ModuleSpec, RunSpec } from '../../src/core/cell/spec/types.ts';
 import type { RunEvent } from '../../src/runtime/api.ts';
 import { Explainer } from '../../src/core/plan/explain/explain.ts';
-import { runExplanation } from '../../src/runtime/client/explanations.ts';
+import { runExplanation } from '../../src/runtime/client/views/explanations.ts';
 import { RuntimeNodeApi } from '../../src/runtime/node-api.ts';
 import { module, spec, type ModuleSketch } from '../core/cell/cells.ts';
 import { Files, left, makes } from '../core/cell/files-cells.ts';

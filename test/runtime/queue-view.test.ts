@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { nodeId } from '../../src/core/lib/ids.ts';
-import { queueView } from '../../src/runtime/client/queue-view.ts';
+import { queueView } from '../../src/runtime/client/views/queue-view.ts';
 import {
   failed,
   module,

@@ -4,7 +4,7 @@ import test from 'node:test';
 import { Gateway } from '../../src/runtime/client/gateway.ts';
 import { ReadFloor } from '../../src/runtime/client/read-floor.ts';
 import { ResultOutbox } from '../../src/runtime/worker/result-outbox.ts';
-import { WatchClient } from '../../src/runtime/client/watch.ts';
+import { WatchClient } from '../../src/runtime/client/events/watch.ts';
 import { FakeContext } from './fake-context.ts';
 
 test('a routine sleeps until it is woken, and again when nothing is left', () => {

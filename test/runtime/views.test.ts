@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Slice } from '../../src/core/lib/slice.ts';
-import { nodeWork, runView, runViewInSlices } from '../../src/runtime/client/views.ts';
+import { nodeWork, runView, runViewInSlices } from '../../src/runtime/client/views/views.ts';
 import { module, succeeded, TestCell } from '../core/cell/cells.ts';
 
 test('a module names the execution whose result was recorded, even if another one was claimed after it', () => {

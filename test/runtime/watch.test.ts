@@ -5,8 +5,8 @@ import { nodeId, type NodeId } from '../../src/core/lib/ids.ts';
 import type { CellState } from '../../src/core/cell/state/state.ts';
 import type { WorkMessage } from '../../src/protocol/messages.ts';
 import type { RunEvent } from '../../src/runtime/api.ts';
-import { EventFeed, newestSequence } from '../../src/runtime/client/event-feed.ts';
-import { WatchClient, WatchServer } from '../../src/runtime/client/watch.ts';
+import { EventFeed, newestSequence } from '../../src/runtime/client/events/event-feed.ts';
+import { WatchClient, WatchServer } from '../../src/runtime/client/events/watch.ts';
 import { cellName, module, succeeded, TestCell } from '../core/cell/cells.ts';
 import { FakeContext } from './fake-context.ts';
 

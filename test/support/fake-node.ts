@@ -36,7 +36,7 @@ import type {
   Status,
   SubmitAnswer,
 } from '../../src/runtime/api.ts';
-import { listOfViews } from '../../src/runtime/client/run-list.ts';
+import { listOfViews } from '../../src/runtime/client/views/run-list.ts';
 
 const CELL = '5bd1e7c09a4f4e0c8a8f7d2b6e3c1a90';
 /** 2026-03-01T12:00:00Z, so that output with times can be compared. */

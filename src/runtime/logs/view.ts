@@ -4,7 +4,7 @@ import type { EarlierExecution, LogRef } from '../../core/cell/spec/types.ts';
 import { isFinal, type CellState, type ModuleRecord } from '../../core/cell/state/state.ts';
 import type { Fence, NodeId, RunId } from '../../core/lib/ids.ts';
 import type { ModulePhaseShown } from '../api.ts';
-import { nodeName, shownPhase } from '../client/views.ts';
+import { nodeName, shownPhase } from '../client/views/views.ts';
 
 export interface ModuleLogs {
   readonly runId: RunId;

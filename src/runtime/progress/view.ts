@@ -5,7 +5,7 @@ import { isRunFinal, type CellState, type RunRecord } from '../../core/cell/stat
 import type { Fence } from '../../core/lib/ids.ts';
 import type { Progress } from '../../ports/executor.ts';
 import type { RunProgress } from '../api.ts';
-import type { BegunOf } from '../client/executions.ts';
+import type { BegunOf } from '../client/views/executions.ts';
 import { ETA_MODULES_MAX } from './limits.ts';
 
 /** @param now wall ms. */

@@ -19,7 +19,7 @@ import {
   type ReasonCode,
 } from '../../../src/core/plan/explain/explain.ts';
 import { nodeId } from '../../../src/core/lib/ids.ts';
-import { queueView } from '../../../src/runtime/client/queue-view.ts';
+import { queueView } from '../../../src/runtime/client/views/queue-view.ts';
 import { cellName, hooks, start } from '../cell/cells.ts';
 import { RandomLog, steps } from '../cell/random-log.ts';
 

@@ -1,12 +1,12 @@
 /** The queue as a whole: what is paused, what waits, who holds which limits. Plain data, made on demand. */
-import { hasOwnPriorities, priorityOf } from '../../core/plan/explain/ahead.ts';
-import { groupReason, holderText } from '../../core/plan/explain/reasons.ts';
-import { moduleName, specOf } from '../../core/cell/state/accessors.ts';
-import { isOwnKey } from '../../core/cell/rules/foreach.ts';
-import { titleField } from '../../core/cell/spec/item-names.ts';
-import { runPolicy } from '../../core/cell/spec/policy.ts';
-import { holdersOf, limitsOf } from '../../core/cell/state/permits.ts';
-import { MILLI, totalMilliCpu } from '../../core/cell/spec/matching.ts';
+import { hasOwnPriorities, priorityOf } from '../../../core/plan/explain/ahead.ts';
+import { groupReason, holderText } from '../../../core/plan/explain/reasons.ts';
+import { moduleName, specOf } from '../../../core/cell/state/accessors.ts';
+import { isOwnKey } from '../../../core/cell/rules/foreach.ts';
+import { titleField } from '../../../core/cell/spec/item-names.ts';
+import { runPolicy } from '../../../core/cell/spec/policy.ts';
+import { holdersOf, limitsOf } from '../../../core/cell/state/permits.ts';
+import { MILLI, totalMilliCpu } from '../../../core/cell/spec/matching.ts';
 import {
   countOf,
   isRunFinal,
@@ -15,9 +15,13 @@ import {
   type ModuleRecord,
   type RunRecord,
   type Seat,
-} from '../../core/cell/state/state.ts';
-import type { LimitView, PausedRun, PriorityView, QueueView, WaitingRun } from '../api.ts';
-import { LIMIT_HOLDERS_SHOWN_MAX, LIMITS_SHOWN_MAX, RUNS_IN_QUEUE_SHOWN_MAX } from '../limits.ts';
+} from '../../../core/cell/state/state.ts';
+import type { LimitView, PausedRun, PriorityView, QueueView, WaitingRun } from '../../api.ts';
+import {
+  LIMIT_HOLDERS_SHOWN_MAX,
+  LIMITS_SHOWN_MAX,
+  RUNS_IN_QUEUE_SHOWN_MAX,
+} from '../../limits.ts';
 import { nodeName } from './views.ts';
 
 /** @param now wall ms. */

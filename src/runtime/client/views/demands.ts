@@ -1,10 +1,10 @@
 /** What the modules of a run ask of the nodes that execute them. Thousands of modules ask for a handful of things. */
-import { specOf } from '../../core/cell/state/accessors.ts';
-import { MILLI } from '../../core/cell/spec/matching.ts';
-import { sessionFits } from '../../core/cell/state/node-capacity.ts';
-import type { CellState, ModuleRecord } from '../../core/cell/state/state.ts';
-import type { NodeId } from '../../core/lib/ids.ts';
-import type { RunTable } from '../api.ts';
+import { specOf } from '../../../core/cell/state/accessors.ts';
+import { MILLI } from '../../../core/cell/spec/matching.ts';
+import { sessionFits } from '../../../core/cell/state/node-capacity.ts';
+import type { CellState, ModuleRecord } from '../../../core/cell/state/state.ts';
+import type { NodeId } from '../../../core/lib/ids.ts';
+import type { RunTable } from '../../api.ts';
 
 type Demand = NonNullable<RunTable['demands']>[number];
 

@@ -1,10 +1,10 @@
 /** Which events of the cell those are told who follow runs, and what each of them says. */
-import { moduleName } from '../../core/cell/state/accessors.ts';
-import { titleField } from '../../core/cell/spec/item-names.ts';
-import type { CellState, ModuleRecord, RunRecord } from '../../core/cell/state/state.ts';
-import type { CellEvent, RunPhase } from '../../core/cell/spec/types.ts';
-import type { RunEvent } from '../api.ts';
-import { nodeName, shownPhase } from './views.ts';
+import { moduleName } from '../../../core/cell/state/accessors.ts';
+import { titleField } from '../../../core/cell/spec/item-names.ts';
+import type { CellState, ModuleRecord, RunRecord } from '../../../core/cell/state/state.ts';
+import type { CellEvent, RunPhase } from '../../../core/cell/spec/types.ts';
+import type { RunEvent } from '../../api.ts';
+import { nodeName, shownPhase } from '../views/views.ts';
 
 type EventOfRun = Extract<
   CellEvent,

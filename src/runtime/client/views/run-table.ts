@@ -1,14 +1,18 @@
 /** All modules of a run as columns: what a page draws of ten thousand of them, in a tenth of the size of their views. */
-import { moduleName, specOf } from '../../core/cell/state/accessors.ts';
-import { isExcused, termsOf } from '../../core/cell/state/conditions.ts';
-import { countingTimes, executionsOf, readyAt } from '../../core/cell/state/execution-history.ts';
-import { itemName } from '../../core/cell/spec/item-names.ts';
-import type { CellState, ModuleRecord, RunRecord } from '../../core/cell/state/state.ts';
-import type { NodeId } from '../../core/lib/ids.ts';
-import type { Slice } from '../../core/lib/slice.ts';
-import type { RunTable } from '../api.ts';
+import { moduleName, specOf } from '../../../core/cell/state/accessors.ts';
+import { isExcused, termsOf } from '../../../core/cell/state/conditions.ts';
+import {
+  countingTimes,
+  executionsOf,
+  readyAt,
+} from '../../../core/cell/state/execution-history.ts';
+import { itemName } from '../../../core/cell/spec/item-names.ts';
+import type { CellState, ModuleRecord, RunRecord } from '../../../core/cell/state/state.ts';
+import type { NodeId } from '../../../core/lib/ids.ts';
+import type { Slice } from '../../../core/lib/slice.ts';
+import type { RunTable } from '../../api.ts';
 import { Demands } from './demands.ts';
-import { newestSequence } from './event-feed.ts';
+import { newestSequence } from '../events/event-feed.ts';
 import { copyOfRun, nodeName, runSummary, shownPhase } from './views.ts';
 
 /** The first failures are told with the end of what they printed; all others can be asked for. */

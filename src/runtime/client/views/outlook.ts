@@ -1,13 +1,13 @@
 /** What a node knows beside the log when it is asked about modules: whoever leads knows the sessions and the plan. */
-import type { NodeOutlook } from '../../core/plan/explain/nodes.ts';
-import type { Progress } from '../../ports/executor.ts';
-import type { NodeContext } from '../context.ts';
-import type { Leader } from '../leader/leader.ts';
-import type { LeaderSessions } from '../leader/leader-sessions.ts';
-import type { ProgressBoard } from '../progress/board.ts';
+import type { NodeOutlook } from '../../../core/plan/explain/nodes.ts';
+import type { Progress } from '../../../ports/executor.ts';
+import type { NodeContext } from '../../context.ts';
+import type { Leader } from '../../leader/leader.ts';
+import type { LeaderSessions } from '../../leader/leader-sessions.ts';
+import type { ProgressBoard } from '../../progress/board.ts';
 import type { Leaders } from './activity.ts';
-import type { QueryContext } from './queries.ts';
-import type { Replica } from '../member/replica.ts';
+import type { QueryContext } from '../queries.ts';
+import type { Replica } from '../../member/replica.ts';
 
 /** Progress of a module that has ended and waits for copies of what it left. */
 const COPIED: Progress = { fraction: 1, message: 'its files are being copied' };

@@ -1,13 +1,13 @@
 /** What people and programs see of the state: plain data, made on demand. */
-import type { NodeId } from '../../core/lib/ids.ts';
-import { moduleName, runsNewestFirst, specOf } from '../../core/cell/state/accessors.ts';
-import { isExcused, termsOf } from '../../core/cell/state/conditions.ts';
-import { itemName, titleField } from '../../core/cell/spec/item-names.ts';
-import { drained, type Slice } from '../../core/lib/slice.ts';
-import { hiddenIn, shownTotal } from '../../core/cell/rules/foreach.ts';
-import { aheadOf } from '../../core/cell/rules/groups.ts';
-import { publicIdOf } from '../../core/cell/state/lineage.ts';
-import { modulePolicy, runPolicy } from '../../core/cell/spec/policy.ts';
+import type { NodeId } from '../../../core/lib/ids.ts';
+import { moduleName, runsNewestFirst, specOf } from '../../../core/cell/state/accessors.ts';
+import { isExcused, termsOf } from '../../../core/cell/state/conditions.ts';
+import { itemName, titleField } from '../../../core/cell/spec/item-names.ts';
+import { drained, type Slice } from '../../../core/lib/slice.ts';
+import { hiddenIn, shownTotal } from '../../../core/cell/rules/foreach.ts';
+import { aheadOf } from '../../../core/cell/rules/groups.ts';
+import { publicIdOf } from '../../../core/cell/state/lineage.ts';
+import { modulePolicy, runPolicy } from '../../../core/cell/spec/policy.ts';
 import {
   countOf,
   isFinal,
@@ -15,11 +15,11 @@ import {
   type CellState,
   type ModuleRecord,
   type RunRecord,
-} from '../../core/cell/state/state.ts';
-import type { ModulePhase, RunPhase } from '../../core/cell/spec/types.ts';
-import { wordsOf } from '../../records/module.ts';
-import { priorityOf } from '../../core/plan/explain/ahead.ts';
-import { groupReason } from '../../core/plan/explain/reasons.ts';
+} from '../../../core/cell/state/state.ts';
+import type { ModulePhase, RunPhase } from '../../../core/cell/spec/types.ts';
+import { wordsOf } from '../../../records/module.ts';
+import { priorityOf } from '../../../core/plan/explain/ahead.ts';
+import { groupReason } from '../../../core/plan/explain/reasons.ts';
 import type {
   ModulePhaseShown,
   ModuleView,
@@ -27,8 +27,8 @@ import type {
   RunSummary,
   RunView,
   Status,
-} from '../api.ts';
-import { NODE_MODULES_SHOWN_MAX } from '../limits.ts';
+} from '../../api.ts';
+import { NODE_MODULES_SHOWN_MAX } from '../../limits.ts';
 
 export function statusOfRun(phase: RunPhase): Status {
   switch (phase) {

@@ -1,19 +1,19 @@
 /** Explanations as people and programs see them: with the run, with nodes that the leader does not know, without a leader. */
-import { moduleName } from '../../core/cell/state/accessors.ts';
-import { titleField } from '../../core/cell/spec/item-names.ts';
+import { moduleName } from '../../../core/cell/state/accessors.ts';
+import { titleField } from '../../../core/cell/spec/item-names.ts';
 import {
   countOf,
   isRunFinal,
   type CellState,
   type ModuleRecord,
   type RunRecord,
-} from '../../core/cell/state/state.ts';
-import type { Slice } from '../../core/lib/slice.ts';
-import type { Explainer, Reason } from '../../core/plan/explain/explain.ts';
-import type { NodeAnswer } from '../../core/plan/explain/nodes.ts';
-import { pauseReasons } from '../../core/plan/explain/reasons.ts';
-import { span } from '../../core/plan/explain/format.ts';
-import type { ModuleExplanation, NodeView, RunExplanation } from '../api.ts';
+} from '../../../core/cell/state/state.ts';
+import type { Slice } from '../../../core/lib/slice.ts';
+import type { Explainer, Reason } from '../../../core/plan/explain/explain.ts';
+import type { NodeAnswer } from '../../../core/plan/explain/nodes.ts';
+import { pauseReasons } from '../../../core/plan/explain/reasons.ts';
+import { span } from '../../../core/plan/explain/format.ts';
+import type { ModuleExplanation, NodeView, RunExplanation } from '../../api.ts';
 import { shownPhase } from './views.ts';
 
 export function moduleExplanation(module: ModuleRecord, explainer: Explainer): ModuleExplanation {

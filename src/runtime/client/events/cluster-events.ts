@@ -1,10 +1,10 @@
 /** What happens to the cluster and not to a run, as those who follow it are told. */
-import type { CellState } from '../../core/cell/state/state.ts';
-import type { CellEvent } from '../../core/cell/spec/types.ts';
-import { nodeOfMember, type LogIndex, type NodeId } from '../../core/lib/ids.ts';
-import type { ClusterEvent } from '../api.ts';
-import type { Replica } from '../member/replica.ts';
-import { nodeName } from './views.ts';
+import type { CellState } from '../../../core/cell/state/state.ts';
+import type { CellEvent } from '../../../core/cell/spec/types.ts';
+import { nodeOfMember, type LogIndex, type NodeId } from '../../../core/lib/ids.ts';
+import type { ClusterEvent } from '../../api.ts';
+import type { Replica } from '../../member/replica.ts';
+import { nodeName } from '../views/views.ts';
 
 /** What the log says besides commands: who leads from here on, and who votes. */
 export type MemberEvent =

@@ -1,14 +1,14 @@
 /** Who waits for what in the whole cluster: ready modules of all runs, together where the same keeps them. */
-import { countOf, isRunFinal, type CellState } from '../../core/cell/state/state.ts';
-import type { Slice } from '../../core/lib/slice.ts';
-import type { Explainer, Reason } from '../../core/plan/explain/explain.ts';
-import type { QueueExplanation, QueueGroup } from '../api.ts';
+import { countOf, isRunFinal, type CellState } from '../../../core/cell/state/state.ts';
+import type { Slice } from '../../../core/lib/slice.ts';
+import type { Explainer, Reason } from '../../../core/plan/explain/explain.ts';
+import type { QueueExplanation, QueueGroup } from '../../api.ts';
 import {
   NAMES_LISTED_MAX,
   REASONS_SHOWN_MAX,
   RUNS_EXPLAINED_MAX,
   RUNS_OF_REASON_MAX,
-} from '../limits.ts';
+} from '../../limits.ts';
 
 type Group = { -readonly [K in keyof QueueGroup]: QueueGroup[K] } & {
   readonly runs: QueueGroup['runs'][number][];

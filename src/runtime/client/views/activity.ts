@@ -1,10 +1,10 @@
 /** What ran where in the last minutes, of all runs: long executions one by one, short ones as how busy they kept their node. */
-import { moduleName } from '../../core/cell/state/accessors.ts';
-import { executionsOf, type ExecutionTimes } from '../../core/cell/state/execution-history.ts';
-import type { CellState, ModuleRecord } from '../../core/cell/state/state.ts';
-import type { NodeId } from '../../core/lib/ids.ts';
-import type { Slice } from '../../core/lib/slice.ts';
-import type { Activity } from '../api.ts';
+import { moduleName } from '../../../core/cell/state/accessors.ts';
+import { executionsOf, type ExecutionTimes } from '../../../core/cell/state/execution-history.ts';
+import type { CellState, ModuleRecord } from '../../../core/cell/state/state.ts';
+import type { NodeId } from '../../../core/lib/ids.ts';
+import type { Slice } from '../../../core/lib/slice.ts';
+import type { Activity } from '../../api.ts';
 import { nodeName } from './views.ts';
 
 export const ACTIVITY_MS = 600_000;

@@ -1,14 +1,14 @@
 /** When each execution of a module was under way. */
-import { moduleName } from '../../core/cell/state/accessors.ts';
+import { moduleName } from '../../../core/cell/state/accessors.ts';
 import {
   executionsOf,
   memoryTaken,
   type ExecutionTimes,
-} from '../../core/cell/state/execution-history.ts';
-import type { CellState, ModuleRecord } from '../../core/cell/state/state.ts';
-import type { Fence } from '../../core/lib/ids.ts';
-import type { NodeOutlook } from '../../core/plan/explain/nodes.ts';
-import type { ExecutionView, ModuleExecutions } from '../api.ts';
+} from '../../../core/cell/state/execution-history.ts';
+import type { CellState, ModuleRecord } from '../../../core/cell/state/state.ts';
+import type { Fence } from '../../../core/lib/ids.ts';
+import type { NodeOutlook } from '../../../core/plan/explain/nodes.ts';
+import type { ExecutionView, ModuleExecutions } from '../../api.ts';
 import { nodeName } from './views.ts';
 
 /** How far an execution is that goes on: whoever leads hears it from its node, the log only when it has ended. */

@@ -1,9 +1,9 @@
 /** Lists of runs: those that are looked for, a page at a time or by pipeline. Counted without a view of each. */
-import type { RunId } from '../../core/lib/ids.ts';
-import type { RunPhase } from '../../core/cell/spec/types.ts';
-import { SkeinError } from '../../errors.ts';
-import type { RunGroup, RunList, RunListOptions, RunSummary } from '../api.ts';
-import { RUNS_OF_GROUP_MAX } from '../limits.ts';
+import type { RunId } from '../../../core/lib/ids.ts';
+import type { RunPhase } from '../../../core/cell/spec/types.ts';
+import { SkeinError } from '../../../errors.ts';
+import type { RunGroup, RunList, RunListOptions, RunSummary } from '../../api.ts';
+import { RUNS_OF_GROUP_MAX } from '../../limits.ts';
 import { statusOfRun } from './views.ts';
 
 /** What records and views of runs have in common. */

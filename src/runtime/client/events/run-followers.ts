@@ -2,10 +2,10 @@
  * Follows runs wherever they go. The number of a run means something in one cell only: when this node comes to work for another
  * one, the run is looked up again by its id (PROTOCOL §7).
  */
-import type { CellId, RunId, RunNumber } from '../../core/lib/ids.ts';
-import type { RunEvent } from '../api.ts';
-import type { NodeContext } from '../context.ts';
-import type { Routine } from '../routine.ts';
+import type { CellId, RunId, RunNumber } from '../../../core/lib/ids.ts';
+import type { RunEvent } from '../../api.ts';
+import type { NodeContext } from '../../context.ts';
+import type { Routine } from '../../routine.ts';
 import type { WatchClient } from './watch.ts';
 
 const LOOK_EVERY_MS = 250;

@@ -1,8 +1,8 @@
 /** The merges that concern this node's cell, as the leaders of both sides report them. */
-import type { NodeId } from '../../core/lib/ids.ts';
-import type { MergeReport } from '../../protocol/messages.ts';
-import type { MergeView } from '../api.ts';
-import type { NodeRuntime } from '../node-runtime.ts';
+import type { NodeId } from '../../../core/lib/ids.ts';
+import type { MergeReport } from '../../../protocol/messages.ts';
+import type { MergeView } from '../../api.ts';
+import type { NodeRuntime } from '../../node-runtime.ts';
 
 export function mergeViews({ cell, context, discovery }: NodeRuntime): MergeView[] {
   const views: MergeView[] = [];

@@ -1,11 +1,11 @@
 /** The table of nodes: beacons for all, sessions where this node knows them, itself always. */
-import type { MemberId, NodeId } from '../../core/lib/ids.ts';
-import type { Trouble } from '../../core/lib/trouble.ts';
-import { nodeOfMember } from '../../core/lib/ids.ts';
-import type { NodeState, NodeView, VoteRole } from '../api.ts';
-import type { ToldTrouble } from '../../protocol/messages.ts';
-import type { NodeRuntime } from '../node-runtime.ts';
-import { toldTroubles } from '../cluster/told-troubles.ts';
+import type { MemberId, NodeId } from '../../../core/lib/ids.ts';
+import type { Trouble } from '../../../core/lib/trouble.ts';
+import { nodeOfMember } from '../../../core/lib/ids.ts';
+import type { NodeState, NodeView, VoteRole } from '../../api.ts';
+import type { ToldTrouble } from '../../../protocol/messages.ts';
+import type { NodeRuntime } from '../../node-runtime.ts';
+import { toldTroubles } from '../../cluster/told-troubles.ts';
 
 export function nodeViews(runtime: NodeRuntime): NodeView[] {
   const { context, discovery } = runtime;

@@ -1,12 +1,12 @@
 /** Following runs from any node: from its own feed when it holds the log, else from a node that does. */
-import type { CellId, NodeId, RunNumber } from '../../core/lib/ids.ts';
-import type { CellState } from '../../core/cell/state/state.ts';
-import type { Json } from '../../core/cell/spec/types.ts';
-import type { WorkMessage } from '../../protocol/messages.ts';
-import type { ClusterEvent, RunEvent } from '../api.ts';
-import type { NodeContext } from '../context.ts';
-import type { Transfer } from '../paced-sender.ts';
-import type { Routine } from '../routine.ts';
+import type { CellId, NodeId, RunNumber } from '../../../core/lib/ids.ts';
+import type { CellState } from '../../../core/cell/state/state.ts';
+import type { Json } from '../../../core/cell/spec/types.ts';
+import type { WorkMessage } from '../../../protocol/messages.ts';
+import type { ClusterEvent, RunEvent } from '../../api.ts';
+import type { NodeContext } from '../../context.ts';
+import type { Transfer } from '../../paced-sender.ts';
+import type { Routine } from '../../routine.ts';
 import { EVERYTHING, newestSequence, type EventFeed, type FeedListener } from './event-feed.ts';
 
 type Told = Parameters<FeedListener>[0];

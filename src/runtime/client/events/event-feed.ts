@@ -2,13 +2,13 @@
  * The history that watchers follow. Sequences are made from the log index (`eventPosition`), so that every node that holds the log gives
  * the same event the same sequence and a watcher may go on at another node.
  */
-import type { LogIndex, RunNumber } from '../../core/lib/ids.ts';
-import { Slice } from '../../core/lib/slice.ts';
-import { eventPosition } from '../../core/cell/state/lineage.ts';
-import type { CellState, RunRecord } from '../../core/cell/state/state.ts';
-import type { CellEvent } from '../../core/cell/spec/types.ts';
-import type { ClusterEvent, RunEvent } from '../api.ts';
-import { clusterEvent, isClusterNews, presentNews, type MemberEvent } from './cluster-news.ts';
+import type { LogIndex, RunNumber } from '../../../core/lib/ids.ts';
+import { Slice } from '../../../core/lib/slice.ts';
+import { eventPosition } from '../../../core/cell/state/lineage.ts';
+import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
+import type { CellEvent } from '../../../core/cell/spec/types.ts';
+import type { ClusterEvent, RunEvent } from '../../api.ts';
+import { clusterEvent, isClusterNews, presentNews, type MemberEvent } from './cluster-events.ts';
 import { eventsOf, isTold, runEvent, type ToldEvent } from './run-event.ts';
 
 /** Events kept for those who come late or come back. */
