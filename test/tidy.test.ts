@@ -170,7 +170,7 @@ test('only src/terminal writes to the standard streams', () => {
   assert.deepEqual(linesWith(files, /from '(?:log-update|node:(?:tty|console|process))'/), []);
   assert.deepEqual(
     files.filter(({ text }) => text.includes('.copyUnsanitized(')).map(({ file }) => file),
-    ['src/cli/blob.ts'],
+    ['src/cli/commands/blob.ts'],
   );
   // JSON that is written as text would lose the characters that JSON.stringify does not escape.
   assert.deepEqual(linesWith(files, /stdout(?:, |\.write\()JSON\.stringify/), [], 'use printData');
@@ -256,7 +256,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
 
 const exceptions = new Set([
   // Records what clients of real nodes ask and are told, so it talks as they do; nothing simulated uses it.
-  'sim/history/http-client.ts → src/cli/client.ts',
+  'sim/history/http-client.ts → src/cli/client/client.ts',
   // Small and without anything of Node.js: the page reads files and makes keys as the command line does.
   'src/web/log-text.ts → src/core/lib/seen-text.ts',
   'src/web/log-window.ts → src/core/lib/json-text.ts',

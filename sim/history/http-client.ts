@@ -11,7 +11,7 @@
  * ```
  */
 import { isSkeinError } from '../../src/errors.ts';
-import type { Client } from '../../src/cli/client.ts';
+import type { Client } from '../../src/cli/client/client.ts';
 import type { Call, Reply } from './events.ts';
 import type { Recorder } from './recorder.ts';
 import { runSeen, type RunShown } from './run-seen.ts';

@@ -1,7 +1,7 @@
 /** Errors as people see them: what, where, and what to do. Always on stderr, so that data can be piped. */
 import { hintOf } from '../error-hints.ts';
 import { isSkeinError, SkeinError } from '../errors.ts';
-import { painter } from './format.ts';
+import { painter } from './output/format.ts';
 import { hasColour, line, type CliIo } from './io.ts';
 
 const PROBLEMS_SHOWN_MAX = 20;

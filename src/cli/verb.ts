@@ -3,10 +3,10 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { isSkeinError } from '../errors.ts';
 import { parseTimeout } from '../options/values.ts';
 import { DURATION_FORM, parseDuration } from '../pipeline/text/units.ts';
-import { Client } from './client.ts';
-import { findEndpoints, type EndpointFlags } from './endpoints.ts';
+import { Client } from './client/client.ts';
+import { findEndpoints, type EndpointFlags } from './client/endpoints.ts';
 import type { ExitCode } from './exit-codes.ts';
-import { age } from './format.ts';
+import { age } from './output/format.ts';
 import { line, type CliIo } from './io.ts';
 
 const STALE_MS_MIN = 3000;

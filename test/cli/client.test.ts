@@ -5,8 +5,8 @@ import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { Readable } from 'node:stream';
 import test, { type TestContext } from 'node:test';
-import { Client } from '../../src/cli/client.ts';
-import type { Endpoint } from '../../src/cli/endpoints.ts';
+import { Client } from '../../src/cli/client/client.ts';
+import type { Endpoint } from '../../src/cli/client/endpoints.ts';
 import { isSkeinError } from '../../src/errors.ts';
 
 async function serve(t: TestContext, listener: RequestListener): Promise<Endpoint> {

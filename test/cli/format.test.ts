@@ -2,9 +2,16 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
-import { age, asWrittenLast, clock, estimate, nodeLabel, oneLine } from '../../src/cli/format.ts';
-import { newRequestKey } from '../../src/cli/request-key.ts';
-import { table } from '../../src/cli/table.ts';
+import {
+  age,
+  asWrittenLast,
+  clock,
+  estimate,
+  nodeLabel,
+  oneLine,
+} from '../../src/cli/output/format.ts';
+import { newRequestKey } from '../../src/cli/client/request-key.ts';
+import { table } from '../../src/cli/output/table.ts';
 import { uuidV7Time } from '../../src/core/lib/uuid-v7.ts';
 import { sanitize } from '../../src/terminal/sanitize.ts';
 

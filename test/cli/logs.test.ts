@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { Writable } from 'node:stream';
 import test, { type TestContext } from 'node:test';
 import type { CliIo } from '../../src/cli/io.ts';
-import { LogLines } from '../../src/cli/log-lines.ts';
+import { LogLines } from '../../src/cli/output/log-lines.ts';
 import { SkeinError } from '../../src/errors.ts';
 import type { LogEvent } from '../../src/runtime/api.ts';
 import { FakeNode, fakeSpec } from '../support/fake-node.ts';

@@ -11,7 +11,11 @@ import {
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import test, { type TestContext } from 'node:test';
-import { belowPattern, folderBelowPattern, ResultNames } from '../../src/cli/result-names.ts';
+import {
+  belowPattern,
+  folderBelowPattern,
+  ResultNames,
+} from '../../src/cli/download/result-names.ts';
 import type { FilesRef, RunSpec } from '../../src/core/cell/spec/types.ts';
 import type { ModuleJson } from '../../src/io/http/views/runs.ts';
 import type { FakeNode } from '../support/fake-node.ts';

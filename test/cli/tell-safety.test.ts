@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { tellSafety } from '../../src/cli/tell-safety.ts';
+import { tellSafety } from '../../src/cli/output/safety-notice.ts';
 import { FakeNode } from '../support/fake-node.ts';
 
 test('whoever starts a node is told once what may be lost, when that has settled', (t) => {

@@ -7,7 +7,7 @@ import { connect, createServer, type AddressInfo, type Server, type Socket } fro
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import type { CliIo } from '../../src/cli/io.ts';
-import { UploadMeter } from '../../src/cli/upload-meter.ts';
+import { UploadMeter } from '../../src/cli/output/upload-meter.ts';
 import { SkeinError } from '../../src/errors.ts';
 import { BLOB_CHUNK_BYTES } from '../../src/protocol/limits.ts';
 import { sharedBlobs } from '../support/node-blobs.ts';

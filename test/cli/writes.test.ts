@@ -1,7 +1,7 @@
 /** The command line keeps one request key for the retries of a write, and prints partition warnings. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { withAdvice } from '../../src/cli/write.ts';
+import { withAdvice } from '../../src/cli/client/write.ts';
 import { SkeinError } from '../../src/errors.ts';
 import type { WriteOptions } from '../../src/runtime/api.ts';
 import { FakeNode, fakeSpec } from '../support/fake-node.ts';

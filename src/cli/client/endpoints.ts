@@ -1,0 +1,76 @@
+/** Which nodes the CLI may talk to, best first. */
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { SkeinError } from '../../errors.ts';
+import { knownDataDirs } from '../../io/data-dir/known-dirs.ts';
+import { localSocketOf } from '../../io/data-dir/local-socket.ts';
+import { httpTokenFor } from './http-token.ts';
+import type { CliIo } from '../io.ts';
+import { ENDPOINTS_MAX } from '../limits.ts';
+
+export interface Endpoint {
+  /** As said to people. */
+  readonly shown: string;
+  readonly socketPath?: string;
+  /** Why nothing may be sent there. @default '' */
+  readonly problem?: string;
+  readonly url?: URL;
+  /** To be sent there; '' = none is known, or none is needed. @default '' */
+  readonly token?: string;
+}
+
+export interface EndpointFlags {
+  /** `--api URL`, repeatable. */
+  readonly api?: readonly string[];
+  /** `--data-dir DIR` */
+  readonly dataDir?: string;
+}
+
+/**
+ * What was named on the command line, and nothing else; otherwise the sockets of all local nodes, then SKEIN_API.
+ * Called again for each connection, since nodes come and go.
+ * @throws SkeinError OPTION_INVALID
+ */
+export function findEndpoints(flags: EndpointFlags, io: Pick<CliIo, 'env' | 'cwd'>): Endpoint[] {
+  const named = (flags.api ?? []).map((text) => urlEndpoint(text, '--api', io.env));
+  if (flags.dataDir !== undefined)
+    named.unshift(socketEndpoint(resolve(io.cwd, flags.dataDir), io.env));
+  if (named.length > 0) return named.slice(0, ENDPOINTS_MAX);
+  const byVariable = (io.env['SKEIN_API'] ?? '')
+    .split(',')
+    .filter((text) => text.trim() !== '')
+    .map((text) => urlEndpoint(text.trim(), 'SKEIN_API', io.env));
+  const folder = io.env['SKEIN_DATA_DIR'];
+  const local =
+    folder === undefined || folder === ''
+      ? localSockets(io.env)
+      : [socketEndpoint(resolve(io.cwd, folder), io.env)];
+  return [...local, ...byVariable].slice(0, ENDPOINTS_MAX);
+}
+
+function localSockets(env: CliIo['env']): Endpoint[] {
+  return knownDataDirs(env)
+    .map((dataDir) => socketEndpoint(dataDir, env))
+    .filter(({ socketPath = '' }) => process.platform === 'win32' || existsSync(socketPath));
+}
+
+function socketEndpoint(dataDir: string, env: CliIo['env']): Endpoint {
+  const { path, problem } = localSocketOf(dataDir, env);
+  return { shown: `the node of ${dataDir}`, socketPath: path, problem };
+}
+
+function urlEndpoint(text: string, origin: string, env: CliIo['env']): Endpoint {
+  const url = URL.canParse(text) ? new URL(text) : undefined;
+  if (
+    url === undefined ||
+    (url.protocol !== 'http:' && url.protocol !== 'https:') ||
+    url.search !== ''
+  ) {
+    throw new SkeinError(
+      'OPTION_INVALID',
+      `${origin} is ${JSON.stringify(text.slice(0, 200))}, but must be a URL such as http://127.0.0.1:8080`,
+      { option: origin },
+    );
+  }
+  return { shown: url.href, url, token: httpTokenFor(url, env) };
+}

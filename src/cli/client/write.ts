@@ -1,0 +1,61 @@
+/** Sends a write under one request key, so that retries and failover apply it only once. */
+import { Option, type Command } from 'commander';
+import { unknownOutcomeHint } from '../../error-hints.ts';
+import { isSkeinError, SkeinError } from '../../errors.ts';
+import type { WarningJson } from '../../io/http/views/common.ts';
+import { isOutcomeUnknown, type Client } from './client.ts';
+import type { EndpointFlags } from './endpoints.ts';
+import { oneLine, painter } from '../output/format.ts';
+import { hasColour, line, type CliIo } from '../io.ts';
+import { newRequestKey } from './request-key.ts';
+import { withNode } from '../verb.ts';
+
+export interface WriteFlags extends EndpointFlags {
+  readonly requestKey?: string;
+}
+
+interface Write {
+  readonly body?: unknown;
+  /** @default a new one */
+  readonly requestKey?: string | undefined;
+  /** What the user should repeat if the outcome is unknown. @default 'the command' */
+  readonly command?: string;
+}
+
+/** Adds the options of a verb that calls `sendWrite`. */
+export function withWrite(command: Command): Command {
+  return withNode(
+    command.addOption(
+      new Option('--request-key <key>', 'apply the request only once, however often it is sent'),
+    ),
+  );
+}
+
+/** Prints the node's partition warning, if there is one, on stderr. */
+export async function sendWrite<T>(
+  io: CliIo,
+  client: Client,
+  path: string,
+  { body, requestKey = newRequestKey(io.now()), command }: Write,
+): Promise<T> {
+  const call = { body, headers: { 'idempotency-key': requestKey } };
+  const answer = await client.post<T & WarningJson>(path, call).catch((error: unknown) => {
+    throw withAdvice(error, repeatAdvice(requestKey, command));
+  });
+  if (answer.warning !== undefined) {
+    const paint = painter(hasColour(io, io.stderr));
+    line(io.stderr, `${paint('yellow', 'warning')}: ${oneLine(answer.warning.message)}`);
+  }
+  return answer;
+}
+
+export function repeatAdvice(requestKey: string, command = 'the command'): string {
+  return `Repeat ${command} with --request-key ${requestKey} to apply it only once.`;
+}
+
+/** Replaces the hint of an error that leaves the outcome of a write unknown. Returns other errors unchanged. */
+export function withAdvice(error: unknown, advice: string): unknown {
+  if (!isSkeinError(error) || !isOutcomeUnknown(error)) return error;
+  const hint = unknownOutcomeHint(error.code, advice);
+  return new SkeinError(error.code, error.message, { ...error.data, hint }, { cause: error });
+}

@@ -1,0 +1,66 @@
+/** `skein cache ls|rm`: folders that runs keep for later ones, by key. */
+import type { Command } from 'commander';
+import type { CacheListJson } from '../../io/http/routes/caches.ts';
+import type { EndpointFlags } from '../client/endpoints.ts';
+import { exitCodes, type ExitCode } from '../exit-codes.ts';
+import { age, size, timeOf } from '../output/format.ts';
+import { line, type CliIo } from '../io.ts';
+import { outputOption, printList, type Format } from '../output/output.ts';
+import type { Column } from '../output/table.ts';
+import { action, clientFor, withNode, type AddVerb } from '../verb.ts';
+
+interface CacheFlags extends EndpointFlags {
+  readonly output: Format;
+}
+
+type Cache = CacheListJson['caches'][number];
+
+export const addCache: AddVerb = (program, context) => {
+  const cache = program
+    .command('cache')
+    .description('folders that runs keep for later ones, by key, on all nodes');
+  const verb = (command: Command): Command => withNode(command.addOption(outputOption()));
+  verb(cache.command('list').alias('ls').description('which there are, newest first')).action(
+    action(context, (flags: CacheFlags) => list(context.io, flags)),
+  );
+  verb(
+    cache
+      .command('rm <key...>')
+      .description('remove what was kept under these keys, also from nodes that are away'),
+  ).action(action(context, (keys: string[], flags: CacheFlags) => remove(context.io, keys, flags)));
+};
+
+function columns(now: number): Column<Cache>[] {
+  return [
+    { head: 'KEY', cell: ({ key }) => key },
+    { head: 'SIZE', cell: (cache) => size(cache.size) },
+    { head: 'AGE', cell: ({ keptAt }) => (keptAt === null ? '' : age(now - timeOf(keptAt))) },
+    { head: 'NODES', cell: ({ nodes }) => nodes.join(', ') },
+    { head: 'FOR', cell: ({ about }) => about },
+  ];
+}
+
+function print(io: CliIo, flags: CacheFlags, whole: CacheListJson, empty: string): void {
+  printList(io, flags.output, {
+    whole,
+    rows: whole.caches,
+    columns: columns(io.now()),
+    name: ({ key }) => key,
+    empty,
+  });
+}
+
+async function list(io: CliIo, flags: CacheFlags): Promise<ExitCode> {
+  const whole = await clientFor(io, flags).get<CacheListJson>('/api/v1/caches');
+  print(io, flags, whole, 'No caches.');
+  return exitCodes.ok;
+}
+
+async function remove(io: CliIo, keys: readonly string[], flags: CacheFlags): Promise<ExitCode> {
+  const gone = await clientFor(io, flags).post<CacheListJson>('/api/v1/caches:remove', {
+    body: { keys },
+  });
+  print(io, flags, gone, 'Nothing was kept under these keys.');
+  if (gone.count > 0) line(io.stderr, `${size(gone.bytes)} are removed`);
+  return exitCodes.ok;
+}

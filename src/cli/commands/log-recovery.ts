@@ -1,0 +1,229 @@
+/** What `skein log check|recover` do. */
+import { existsSync, statSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { isRunFinal } from '../../core/cell/state/state.ts';
+import type { NodeId } from '../../core/lib/ids.ts';
+import { isSkeinError, SkeinError } from '../../errors.ts';
+import { acquireDataDir } from '../../io/data-dir/data-dir.ts';
+import { knownDataDirs } from '../../io/data-dir/known-dirs.ts';
+import { loadNodeKey, NODE_KEY_FILE } from '../../io/key/node-key.ts';
+import { checkLog, hasLog, type CheckedLog } from '../../io/log-folder/check-log.ts';
+import { foldersAside, isAside, logFolder, useLog } from '../../io/log-folder/folders.ts';
+import { rebuildLog, renewIdentity } from '../../io/log-folder/recover-log.ts';
+import { dataRoot } from '../../io/paths.ts';
+import { exitCodes, type ExitCode } from '../exit-codes.ts';
+import { oneLine, size } from '../output/format.ts';
+import { line, type CliIo } from '../io.ts';
+import { printData, type Format } from '../output/output.ts';
+
+export interface CheckFlags {
+  readonly output: Format;
+}
+
+export interface RecoverFlags {
+  readonly yes?: boolean;
+  readonly force?: boolean;
+}
+
+/** The data directory of a node, and which of its logs is meant. */
+interface Place {
+  readonly dataDir: string;
+  readonly folder: string;
+}
+
+export async function check(
+  io: CliIo,
+  dir: string | undefined,
+  { output }: CheckFlags,
+): Promise<ExitCode> {
+  const place = placeOf(io, dir);
+  const node = await nodeOf(place.dataDir);
+  const aside = isAside(place.folder) ? [] : foldersAside(place.dataDir);
+  const logs = [place.folder, ...aside].map((folder) => checkLog(folder, node));
+  if (output === 'table' || output === 'wide') line(io.stdout, logs.map(describe).join('\n\n'));
+  else if (output === 'name') for (const { folder } of logs) io.stdout.writeData(`${folder}\n`);
+  else printData(io, output, { ...dataOf(logs[0]!), setAside: logs.slice(1).map(dataOf) });
+  return logs[0]!.inspected.type === 'damaged' ? exitCodes.runFailed : exitCodes.ok;
+}
+
+export async function recover(
+  io: CliIo,
+  dir: string | undefined,
+  flags: RecoverFlags,
+): Promise<ExitCode> {
+  const place = placeOf(io, dir);
+  const lock = await lockOf(place.dataDir, io);
+  try {
+    const { nodeId } = await loadNodeKey(place.dataDir);
+    const checked = checkLog(place.folder, nodeId);
+    line(io.stdout, describe(checked));
+    const plan = planFor(checked, flags.force === true);
+    line(io.stdout, `\n${plan.text}`);
+    const present = logFolder(place.dataDir);
+    if (plan.step !== 'none' && place.folder !== present && existsSync(present)) {
+      const { runs } = dataOf(checkLog(present, nodeId));
+      line(io.stdout, `The present log, with ${runs} runs, is set aside.`);
+    }
+    if (plan.step === 'none') return exitCodes.ok;
+    if (flags.yes !== true && !(await confirmed(io))) {
+      line(io.stdout, 'Nothing was changed.');
+      return exitCodes.ok;
+    }
+    line(io.stdout, await perform(plan.step, checked, place, nodeId, io.now()));
+    return exitCodes.ok;
+  } finally {
+    lock.release();
+  }
+}
+
+type Step = 'none' | 'identity' | 'use' | 'rebuild';
+
+/** @throws SkeinError LOG_DAMAGED when it is for others to mend this log, or nothing can be read. */
+function planFor(
+  { inspected, salvaged, others, isAlone, folder }: CheckedLog,
+  force: boolean,
+): { readonly step: Step; readonly text: string } {
+  const names = others.map(({ name }) => oneLine(name)).join(', ') || 'other nodes';
+  if (inspected.type === 'blank' || salvaged.state.runs.size === 0)
+    throw new SkeinError('LOG_DAMAGED', `No run can be read in ${folder}`, {
+      hint: 'Nothing was changed. To start anew, move this folder away.',
+    });
+  if (inspected.type === 'whole' && (isAlone || !force))
+    return isAside(folder)
+      ? { step: 'use', text: 'The node will start with this log.' }
+      : { step: 'none', text: 'This log is whole: start the node.' };
+  const isWhole = salvaged.losses.length + salvaged.missing === 0;
+  if (inspected.type === 'damaged' && inspected.damage.file === 'identity' && isWhole && !force)
+    return {
+      step: 'identity',
+      text: `Only the file \`identity\` is lost: it is made again. Not if this is an old copy of the log: then start ${names} instead, and this node gets a new one.`,
+    };
+  if (!isAlone && !force)
+    throw new SkeinError('LOG_DAMAGED', `${names} may have the whole log`, {
+      hint: `Start the node on each, and then this one: it gets the log from them. If they are gone for good, --force makes a cluster of its own of what can be read here; its runs get new ids.`,
+    });
+  return {
+    step: 'rebuild',
+    text: `The node will start with the ${salvaged.state.runs.size} runs that can be read${isAlone ? '' : ', as a cluster of its own'}; the damaged log is kept.`,
+  };
+}
+
+async function perform(
+  step: Step,
+  checked: CheckedLog,
+  { dataDir, folder }: Place,
+  node: NodeId,
+  now: number,
+): Promise<string> {
+  if (step === 'identity') {
+    if (await renewIdentity(checked, node)) return `Done: start the node on ${dataDir}`;
+    throw new SkeinError('LOG_DAMAGED', 'The log does not say that it is of this node', {
+      hint: 'With --force it becomes the log of a cluster of its own.',
+    });
+  }
+  const rebuilt = step === 'rebuild' ? await rebuildLog(dataDir, checked, node, now) : undefined;
+  const aside = useLog(dataDir, rebuilt?.folder ?? folder, now);
+  const paused = (rebuilt?.paused ?? []).map(
+    ({ shortId }) =>
+      `Paused, since effectful modules may have been executed: skein runs resume ${shortId}`,
+  );
+  return [
+    ...(aside === '' ? [] : [`Set aside: ${aside}`]),
+    ...paused,
+    `Done: start the node on ${dataDir}`,
+  ].join('\n');
+}
+
+async function confirmed(io: CliIo): Promise<boolean> {
+  if (!io.stdout.isTTY)
+    throw new SkeinError('OPTION_INVALID', 'Nothing was changed: without a terminal, say --yes');
+  io.stdout.write('Go on? [y/N] ');
+  for await (const chunk of io.stdin) return /^y(?:es)?$/i.test(String(chunk).trim());
+  return false;
+}
+
+// ── What a log holds ───────────────────────────────────────────────────────────────────────────────────────────────
+
+function dataOf({ folder, inspected, salvaged, others, cellId }: CheckedLog) {
+  const { state, losses, missing } = salvaged;
+  const runs = [...state.runs.values()];
+  const results = runs.flatMap(({ modules }) => modules.filter(({ outcome }) => outcome !== null));
+  return {
+    folder,
+    state: inspected.type === 'blank' ? ('empty' as const) : inspected.type,
+    damage:
+      inspected.type === 'damaged'
+        ? `${inspected.damage.file}, byte ${inspected.damage.offset}: ${inspected.damage.reason}`
+        : '',
+    cellId,
+    runs: runs.length,
+    live: runs.filter(({ phase }) => !isRunFinal(phase)).length,
+    results: results.length,
+    lastEntry: state.appliedIndex,
+    lastAt: state.now === 0 ? null : new Date(state.now).toISOString(),
+    lost: {
+      entries: missing,
+      bytes: losses.reduce((sum, { bytes }) => sum + bytes, 0),
+      places: losses,
+    },
+    others: others.map(({ name }) => name),
+  };
+}
+
+function describe(log: CheckedLog): string {
+  const data = dataOf(log);
+  const { lost } = data;
+  const rows: [string, string][] = [
+    ['State', data.damage === '' ? data.state : `damaged (${data.damage})`],
+    ['Runs', `${data.runs} can be read, ${data.live} of them live; ${data.results} results`],
+    ['Up to', `entry ${data.lastEntry}${data.lastAt === null ? '' : ` of ${data.lastAt}`}`],
+  ];
+  if (lost.places.length > 0 || lost.entries > 0)
+    rows.push(['Lost', `${size(lost.bytes)} that cannot be read, ${lost.entries} or more entries`]);
+  const copies = data.others.map(oneLine).join(', ');
+  rows.push(['Copies', copies || (log.isAlone ? 'none' : 'nobody knows')]);
+  return [data.folder, ...rows.map(([head, text]) => `  ${`${head}:`.padEnd(8)}${text}`)].join(
+    '\n',
+  );
+}
+
+// ── Where it is ────────────────────────────────────────────────────────────────────────────────────────────────────
+
+/** @param dir a data directory, or one of the folders of logs in it. @throws SkeinError OPTION_INVALID */
+function placeOf(io: CliIo, dir: string | undefined): Place {
+  const named = dir ?? io.env['SKEIN_DATA_DIR'];
+  if (named !== undefined && named !== '') {
+    const path = resolve(io.cwd, named);
+    if (existsSync(logFolder(path))) return { dataDir: path, folder: logFolder(path) };
+    if (statSync(path, { throwIfNoEntry: false })?.isDirectory() === true && hasLog(path))
+      return { dataDir: dirname(path), folder: path };
+    throw new SkeinError('OPTION_INVALID', `There is no log in ${path}`);
+  }
+  const found = knownDataDirs(io.env).filter((dataDir) => existsSync(logFolder(dataDir)));
+  const [only] = found;
+  if (only !== undefined && found.length === 1) return { dataDir: only, folder: logFolder(only) };
+  throw new SkeinError(
+    'OPTION_INVALID',
+    only === undefined
+      ? `There is no data directory in ${dataRoot(io.env)}: name one`
+      : `There are several data directories, name one: ${found.join(' ')}`,
+  );
+}
+
+/** Looking makes no key: '' where there is none. */
+async function nodeOf(dataDir: string): Promise<NodeId> {
+  return existsSync(join(dataDir, NODE_KEY_FILE))
+    ? (await loadNodeKey(dataDir)).nodeId
+    : ('' as NodeId);
+}
+
+async function lockOf(dataDir: string, io: CliIo): ReturnType<typeof acquireDataDir> {
+  try {
+    return await acquireDataDir({ dataDir, env: io.env });
+  } catch (error) {
+    if (!isSkeinError(error, 'DATA_DIR_LOCKED')) throw error;
+    throw new SkeinError('DATA_DIR_LOCKED', `The node of ${dataDir} is running`, {
+      hint: 'Stop it, and type this again.',
+    });
+  }
+}

@@ -1,0 +1,217 @@
+/** `skein logs RUN [MODULE]`, `module logs`: what modules printed, and with -f what they print. */
+import { Option, type Command } from 'commander';
+import { RETRY_ATTEMPTS_MAX } from '../../core/cell/spec/limits.ts';
+import type { RunEventJson } from '../../io/http/views/events.ts';
+import { LOG_TAIL_LINES_MAX } from '../../io/http/limits.ts';
+import type { RunJson } from '../../io/http/views/runs.ts';
+import type { Client } from '../client/client.ts';
+import type { EndpointFlags } from '../client/endpoints.ts';
+import { exitCodeOf, exitCodes, type ExitCode } from '../exit-codes.ts';
+import { printError } from '../errors.ts';
+import { line, type CliIo } from '../io.ts';
+import { LogLines } from '../output/log-lines.ts';
+import {
+  Crowd,
+  jsonLines,
+  LogReader,
+  modulesWithLogs,
+  namedLines,
+  ofModule,
+  type Print,
+} from '../client/run-logs.ts';
+import { finals } from '../client/tracker.ts';
+import {
+  action,
+  clientFor,
+  wholeNumber,
+  withNode,
+  type AddVerb,
+  type VerbContext,
+} from '../verb.ts';
+
+interface LogsFlags extends EndpointFlags {
+  readonly follow?: boolean;
+  readonly tail?: number;
+  readonly attempt?: number;
+  readonly output: 'text' | 'jsonl';
+}
+
+export const addLogs: AddVerb = (program, context) => {
+  addTo(
+    program
+      .command('logs <run> [module]')
+      .description('what a module printed, or all modules of a run'),
+    context,
+  );
+};
+
+export function addTo(command: Command, context: VerbContext): void {
+  withNode(command)
+    .option(
+      '-f, --follow',
+      'go on with what is printed, until the end; the exit code tells how it ended',
+    )
+    .option(
+      '--tail <n>',
+      'of what is there already only the last lines of each module',
+      wholeNumber(0, LOG_TAIL_LINES_MAX),
+    )
+    .option('--attempt <n>', 'only this attempt', wholeNumber(1, RETRY_ATTEMPTS_MAX))
+    .addOption(
+      new Option('-o, --output <format>', 'how to print')
+        .choices(['text', 'jsonl'])
+        .default('text'),
+    )
+    .action(
+      action(context, (run: string, module: string | undefined, flags: LogsFlags) =>
+        logs(context.io, run, module, flags),
+      ),
+    );
+}
+
+async function logs(
+  io: CliIo,
+  run: string,
+  module: string | undefined,
+  flags: LogsFlags,
+): Promise<ExitCode> {
+  const client = clientFor(io, flags);
+  const over = new AbortController();
+  const off = io.onSignal('SIGINT', () => over.abort());
+  const { signal } = over;
+  try {
+    const view = await client.get<RunJson>(`/api/v1/runs/${encodeURIComponent(run)}`, { signal });
+    const reader = new LogReader(client, view.runId, {
+      follow: flags.follow === true,
+      attempt: flags.attempt,
+      signal,
+    });
+    const loop = module === undefined ? undefined : loopCalled(view, module);
+    if (module !== undefined && loop === undefined) return await ofOne(io, reader, module, flags);
+    const shown = loop === undefined ? view : itemsOf(view, loop);
+    const print =
+      flags.output === 'jsonl' ? jsonLines(io) : namedLines(io, shown, { tail: flags.tail });
+    if (flags.follow !== true) return await ofRun(io, shown, reader, print, signal);
+    const crowd = new Crowd(reader, print);
+    return loop === undefined
+      ? await followRun(client, view, crowd, signal)
+      : await followItems({ client, runId: view.runId, loop, crowd, signal });
+  } catch (error) {
+    if (signal.aborted) return exitCodes.interrupted;
+    throw error;
+  } finally {
+    off();
+  }
+}
+
+async function ofOne(
+  io: CliIo,
+  reader: LogReader,
+  module: string,
+  flags: LogsFlags,
+): Promise<ExitCode> {
+  const lines = new LogLines({ io, name: '', width: 0, colour: 'cyan', tail: flags.tail });
+  const print: Print =
+    flags.output === 'jsonl' ? jsonLines(io) : (_name, event) => lines.take(event);
+  let executions = 0;
+  const end = await reader.read(module, (name, event) => {
+    if (event.type === 'execution' || event.type === 'lost') executions++;
+    print(name, event);
+  });
+  if (end === undefined) return exitCodes.interrupted;
+  // Or nobody could tell it from a module that printed nothing.
+  if (executions === 0)
+    line(
+      io.stderr,
+      flags.attempt === undefined
+        ? `--- ${module} is ${end.phase} and was not executed`
+        : `--- ${module} has no attempt ${flags.attempt}`,
+    );
+  return flags.follow === true && end.phase !== 'succeeded' && end.phase !== 'cached'
+    ? exitCodes.runFailed
+    : exitCodes.ok;
+}
+
+/** A module with `foreach` prints nothing itself: who asks for it gets what its items print. @returns its name; undefined for any other. */
+function loopCalled({ moduleList }: RunJson, name: string): string | undefined {
+  const own = moduleList.filter(({ item }) => item === null);
+  const exact = own.filter((module) => module.name === name);
+  const found = exact.length > 0 ? exact : own.filter((module) => module.name.startsWith(name));
+  return found.length === 1 && found[0]!.items !== null ? found[0]!.name : undefined;
+}
+
+function itemsOf(view: RunJson, loop: string): RunJson {
+  return { ...view, moduleList: view.moduleList.filter(({ item }) => item?.of === loop) };
+}
+
+/** What cannot be read of one module keeps nobody from the others. */
+async function ofRun(
+  io: CliIo,
+  view: RunJson,
+  reader: LogReader,
+  print: Print,
+  signal: AbortSignal,
+): Promise<ExitCode> {
+  let code: ExitCode = exitCodes.ok;
+  for (const name of modulesWithLogs(view)) {
+    try {
+      await reader.read(name, print);
+    } catch (error) {
+      printError(io, ofModule(name, error));
+      code = exitCodeOf(error);
+    }
+    if (signal.aborted) return exitCodes.interrupted;
+  }
+  return code;
+}
+
+async function followRun(
+  client: Client,
+  { runId }: RunJson,
+  crowd: Crowd,
+  signal: AbortSignal,
+): Promise<ExitCode> {
+  let final: RunJson | undefined;
+  for await (const { event, data } of client.events(
+    `/api/v1/runs/${encodeURIComponent(runId)}/events`,
+    0,
+    signal,
+  )) {
+    if (event === 'final') final = JSON.parse(data) as RunJson;
+    else if (event === 'module') crowd.heard(JSON.parse(data) as RunEventJson);
+  }
+  await crowd.ended(final);
+  if (signal.aborted || final === undefined) return exitCodes.interrupted;
+  return final.phase === 'succeeded' ? exitCodes.ok : exitCodes.runFailed;
+}
+
+interface FollowedItems {
+  readonly client: Client;
+  readonly runId: string;
+  readonly loop: string;
+  readonly crowd: Crowd;
+  readonly signal: AbortSignal;
+}
+
+/** Until the module that they are items of has ended, which may be long before its run. */
+async function followItems({
+  client,
+  runId,
+  loop,
+  crowd,
+  signal,
+}: FollowedItems): Promise<ExitCode> {
+  const path = `/api/v1/runs/${encodeURIComponent(runId)}`;
+  for await (const { event, data } of client.events(`${path}/events`, 0, signal)) {
+    if (event === 'final') break;
+    if (event !== 'module') continue;
+    const change = JSON.parse(data) as RunEventJson;
+    if (change.module.startsWith(`${loop}[`)) crowd.heard(change);
+    else if (change.module === loop && finals.includes(change.phase)) break;
+  }
+  if (signal.aborted) return exitCodes.interrupted;
+  const view = await client.get<RunJson>(path, { signal });
+  await crowd.ended(itemsOf(view, loop));
+  const phase = view.moduleList.find(({ name }) => name === loop)?.phase;
+  return phase === 'succeeded' || phase === 'cached' ? exitCodes.ok : exitCodes.runFailed;
+}

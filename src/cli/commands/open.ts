@@ -1,0 +1,92 @@
+/**
+ * `skein open`: the page of a node in a browser. Where the browser has to log in, it gets a link that is valid once and for a
+ * minute.
+ */
+import { spawn } from 'node:child_process';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { hostname } from 'node:os';
+import { dirname, join } from 'node:path';
+import { cacheRoot } from '../../io/paths.ts';
+import { SkeinError } from '../../errors.ts';
+import type { LoginLinkJson } from '../../io/http/auth/sessions.ts';
+import type { EndpointFlags } from '../client/endpoints.ts';
+import { exitCodes, type ExitCode } from '../exit-codes.ts';
+import { line, type CliIo } from '../io.ts';
+import { action, clientFor, withNode, type AddVerb } from '../verb.ts';
+
+interface OpenFlags extends EndpointFlags {
+  readonly print?: boolean;
+}
+
+const ANSWER_MS = 2000;
+
+export const addOpen: AddVerb = (program, context) => {
+  withNode(
+    program
+      .command('open')
+      .description('open the page of a node in a browser')
+      .option('--print', 'print a link for somebody else instead, valid once and for a minute'),
+  ).action(action(context, (flags: OpenFlags) => open(context.io, flags)));
+};
+
+async function open(io: CliIo, flags: OpenFlags): Promise<ExitCode> {
+  const link = await clientFor(io, flags).post<LoginLinkJson>('/api/v1/session:link');
+  // A node that was named by its address is reached there, whatever it is called on its own machine.
+  const urls = flags.api?.[0] === undefined ? link.urls : [new URL(flags.api[0]).origin];
+  const [url] = urls;
+  if (url === undefined)
+    throw new SkeinError('API_UNREACHABLE', 'This node has no HTTP address, so it has no page');
+  const browser = flags.print === true ? undefined : browserOf(io);
+  if (browser === undefined) {
+    for (const one of urls) line(io.stdout, `${one}/#login=${link.login}`);
+    const where = new URL(url);
+    if (urls.length === 1 && /^(?:127\.|localhost$|\[::1\])/.test(where.hostname))
+      line(
+        io.stderr,
+        `Valid once, for a minute. From another machine first: ssh -L ${where.port}:${where.host} ${hostname()}`,
+      );
+    else line(io.stderr, 'Valid once, for a minute.');
+    return exitCodes.ok;
+  }
+  line(io.stdout, `Opening ${url}`);
+  const target = (await isOpenToUs(url)) ? url : pointerTo(`${url}/#login=${link.login}`, io);
+  const [program = '', ...args] = browser;
+  const child = spawn(program, [...args, target], { stdio: 'ignore', detached: true });
+  child.unref();
+  const [failed] = await Promise.race([
+    new Promise<[Error]>((resolve) => child.once('error', (error) => resolve([error]))),
+    new Promise<[]>((resolve) => child.once('spawn', () => resolve([]))),
+  ]);
+  if (failed === undefined) return exitCodes.ok;
+  throw new SkeinError('OPTION_INVALID', `No browser could be started: ${failed.message}`, {
+    hint: 'skein open --print prints a link instead.',
+  });
+}
+
+/** What opens an address here; undefined where nobody would see it. */
+function browserOf({ env, stdout }: CliIo): readonly string[] | undefined {
+  const named = env['BROWSER'] ?? '';
+  if (named !== '') return [named];
+  if (!stdout.isTTY || (env['SSH_CONNECTION'] ?? '') !== '') return undefined;
+  if (process.platform === 'darwin') return ['open'];
+  if (process.platform === 'win32') return ['explorer'];
+  return (env['DISPLAY'] ?? env['WAYLAND_DISPLAY'] ?? '') === '' ? undefined : ['xdg-open'];
+}
+
+/** Programs of the node's own user need no login where the system tells who they are. */
+async function isOpenToUs(url: string): Promise<boolean> {
+  return fetch(`${url}/api/v1/status`, { signal: AbortSignal.timeout(ANSWER_MS) }).then(
+    ({ ok }) => ok,
+    () => false,
+  );
+}
+
+/** A file that leads there: all users of a machine can read command lines, and so would have the link. */
+function pointerTo(link: string, { env }: CliIo): string {
+  const file = join(cacheRoot(env), 'open.html');
+  mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
+  writeFileSync(file, `<!doctype html><meta http-equiv="refresh" content="0;url=${link}">\n`, {
+    mode: 0o600,
+  });
+  return file;
+}

@@ -1,0 +1,78 @@
+/** `pipeline plan --cluster`: where each module would go, by what the last run of the same name tells. */
+import type { RunSpec } from '../../core/cell/spec/types.ts';
+import { secondsText } from '../../core/lib/seconds-text.ts';
+import { sizeText } from '../../core/lib/size-text.ts';
+import type { NodeListJson } from '../../io/http/views/cluster.ts';
+import type { RunJson } from '../../io/http/views/runs.ts';
+import type { RunListJson } from '../../io/http/views/run-lists.ts';
+import { playedOn, type ClusterPlan, type PlannedModule } from '../../io/submissions/played.ts';
+import type { Client } from '../client/client.ts';
+import { oneLine } from '../output/format.ts';
+import { PLAN_ROWS_MAX, PLAN_RUNS_SEARCHED_MAX } from '../limits.ts';
+import { table, type Column } from '../output/table.ts';
+
+export async function clusterPlan(client: Client, spec: RunSpec): Promise<ClusterPlan> {
+  const [{ nodes }, earlier] = await Promise.all([
+    client.get<NodeListJson>('/api/v1/nodes'),
+    lastRun(client, spec.name),
+  ]);
+  return playedOn(spec, nodes, earlier);
+}
+
+/** The newest that succeeded. */
+async function lastRun(client: Client, name: string): Promise<RunJson | undefined> {
+  const { runs } = await client.get<RunListJson>(
+    `/api/v1/runs?phase=succeeded&limit=${PLAN_RUNS_SEARCHED_MAX}`,
+  );
+  const found = runs.find((run) => run.name === name);
+  return found && client.get<RunJson>(`/api/v1/runs/${encodeURIComponent(found.runId)}`);
+}
+
+const columns: Column<PlannedModule>[] = [
+  { head: 'MODULE', cell: ({ module }) => oneLine(module) },
+  {
+    head: 'NODE',
+    cell: ({ node, skipped }) => oneLine(node ?? (skipped === true ? 'skipped' : 'none')),
+  },
+  { head: 'START', cell: ({ startMs }) => (startMs === null ? '' : secondsText(startMs)) },
+  {
+    head: 'TO MOVE',
+    cell: ({ bytesToMove, unknownInputs }) =>
+      bytesToMove === 0 && unknownInputs > 0
+        ? 'unknown'
+        : `${sizeText(bytesToMove)}${unknownInputs > 0 ? ' and more' : ''}`,
+  },
+  { head: 'MOVE', cell: ({ moveMs }) => secondsText(moveMs) },
+  {
+    head: 'PREDICTED',
+    cell: ({ predictedMs, predicted, skipped }) =>
+      skipped === true
+        ? ''
+        : `${secondsText(predictedMs)}${predicted === 'average' ? ' (average)' : ''}`,
+  },
+];
+
+/** @param all every module, however many. */
+export function clusterPlanLines(
+  { nodes, earlierRun, makespanMs, unplaced, assumedTools: assumed, modules }: ClusterPlan,
+  all: boolean,
+): string[] {
+  const slots = nodes.reduce((sum, node) => sum + node.slots, 0);
+  const where = `On ${nodes.length === 1 ? '1 node' : `${nodes.length} nodes`} with ${slots} cpu slots, as if nothing else ran`;
+  const source =
+    earlierRun === null
+      ? 'no earlier run of this name tells how long modules take and what they leave'
+      : `times that are not declared, and sizes of files, as in run ${earlierRun.slice(0, earlierRun.indexOf('-') === -1 ? undefined : earlierRun.indexOf('-'))}`;
+  const end =
+    makespanMs === null
+      ? `never done: no node has what ${unplaced.slice(0, PLAN_ROWS_MAX).map(oneLine).join(', ')} needs`
+      : `${secondsText(makespanMs)} expected`;
+  const rows = modules.slice(0, all ? undefined : PLAN_ROWS_MAX);
+  const more =
+    rows.length < modules.length ? [`… and ${modules.length - rows.length} more (--all)`] : [];
+  const taken =
+    assumed.length === 0
+      ? []
+      : [`${assumed.map(oneLine).join(', ')}: taken to be on every node, none has looked yet`];
+  return [`${where}: ${end}; ${source}`, ...taken, '', table(rows, columns, false), ...more];
+}

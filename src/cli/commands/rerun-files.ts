@@ -1,0 +1,33 @@
+/** Parameters of a run that is run again which are files of this machine: they go to the node first. */
+import { join } from 'node:path';
+import type { Json } from '../../core/cell/spec/types.ts';
+import { Uploads } from '../../io/blobs/uploads.ts';
+import { cacheRoot } from '../../io/paths.ts';
+import { loadPipeline } from '../../pipeline/load.ts';
+import { isFileType } from '../../pipeline/files/param-files.ts';
+import { putFiles, wantedFiles } from '../../pipeline/files/submit-files.ts';
+import { doorOf } from './blob.ts';
+import type { Client } from '../client/client.ts';
+import type { CliIo } from '../io.ts';
+import { UploadMeter } from '../output/upload-meter.ts';
+
+/** @param text of the pipeline. @throws SkeinError PARAM_INVALID, BLOB_… */
+export async function sentFiles(
+  io: CliIo,
+  client: Client,
+  text: string,
+  given: Readonly<Record<string, Json>>,
+): Promise<Readonly<Record<string, Json>>> {
+  const pipeline = await loadPipeline({ text, directory: null, hasFiles: true });
+  const files = Object.entries(given).filter(([name]) => {
+    const { type } = Object.hasOwn(pipeline.params, name) ? pipeline.params[name]! : {};
+    return type !== undefined && isFileType(type);
+  });
+  if (files.length === 0) return given;
+  const meter = new UploadMeter(io);
+  const place = new Uploads(doorOf(client, meter), join(cacheRoot(io.env), 'files'));
+  const named = Object.fromEntries(files);
+  const wanted = await wantedFiles(pipeline, named, named, { place, directory: io.cwd });
+  const put = await putFiles(wanted, place).finally(() => meter.end());
+  return { ...given, ...put };
+}

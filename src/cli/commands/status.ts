@@ -1,0 +1,124 @@
+/** `skein status`: who leads, who votes, and what the cluster can lose right now. */
+import { sizeText } from '../../core/lib/size-text.ts';
+import type { StatusJson } from '../../io/http/views/cluster.ts';
+import type { EndpointFlags } from '../client/endpoints.ts';
+import { exitCodes, type ExitCode } from '../exit-codes.ts';
+import {
+  age,
+  nodeLabel,
+  oneLine,
+  painter,
+  pausedText,
+  size,
+  troubleText,
+} from '../output/format.ts';
+import { hasColour, type CliIo } from '../io.ts';
+import { outputOption, printOne, type Format } from '../output/output.ts';
+import type { Paint } from '../output/render.ts';
+import { action, clientFor, withNode, type AddVerb } from '../verb.ts';
+
+interface StatusFlags extends EndpointFlags {
+  readonly output: Format;
+}
+
+export const addStatus: AddVerb = (program, context) => {
+  withNode(
+    program
+      .command('status')
+      .description('leader, voters, how many losses can be taken now')
+      .addOption(outputOption()),
+  ).action(action(context, (flags: StatusFlags) => status(context.io, flags)));
+};
+
+async function status(io: CliIo, flags: StatusFlags): Promise<ExitCode> {
+  const found = await clientFor(io, flags).get<StatusJson>('/api/v1/status');
+  printOne(io, flags.output, found, found.node.name, () =>
+    describeStatus(found, io.now(), painter(hasColour(io, io.stdout))),
+  );
+  return found.quorum ? exitCodes.ok : exitCodes.unreachable;
+}
+
+function describeStatus(status: StatusJson, now: number, paint: Paint): string {
+  const rows: [string, string][] = [
+    [
+      'Cluster',
+      `${oneLine(status.clusterName)}${status.cellId === '' ? '' : `, cell ${status.cellId.slice(0, 8)}`}`,
+    ],
+    [
+      'This node',
+      `${nodeLabel(oneLine(status.node.name), status.node.nodeId)}, ${status.node.phase}, version ${oneLine(status.node.version)}`,
+    ],
+    [
+      'Leader',
+      status.leader === ''
+        ? paint('red', 'none known')
+        : `${nodeLabel(oneLine(status.leader), status.leaderId)}, term ${status.term}`,
+    ],
+    ['Voters', seats(status.voters, paint)],
+    ['Standbys', seats(status.standbys, paint)],
+    ['Losses', losses(status, paint)],
+    ['Nodes', `${status.nodes} with ${status.slots.used}/${status.slots.total} slots in use`],
+    ['Runs', `${status.runs.live} live, ${status.runs.finished} finished`],
+    ['Log', `${status.appliedIndex} of ${status.commitIndex} committed entries applied`],
+  ];
+  if (status.replication !== undefined) rows.push(['Files', files(status.replication, paint)]);
+  if (status.apart !== undefined) rows.push(['Apart', paint('yellow', apartText(status.apart))]);
+  for (const merge of status.merges ?? []) rows.push(['Merge', mergeText(merge, paint)]);
+  if (status.queuePaused !== null)
+    rows.push(['Queue', paint('yellow', `paused ${pausedText(status.queuePaused, now)}`)]);
+  for (const { name, nodeId, ...trouble } of status.troubles ?? [])
+    rows.push([
+      'Trouble',
+      paint('yellow', `${nodeLabel(oneLine(name), nodeId)}: ${troubleText(trouble)}`),
+    ]);
+  if (status.httpUrl !== '') rows.push(['API', status.httpUrl]);
+  return rows.map(([head, text]) => `${`${head}:`.padEnd(11)}${text}`).join('\n');
+}
+
+function files(replication: NonNullable<StatusJson['replication']>, paint: Paint): string {
+  const { singleCopyFiles, singleCopyBytes, offlineFiles, offlineBytes } = replication;
+  const parts = [
+    singleCopyFiles > 0 && `${singleCopyFiles} (${sizeText(singleCopyBytes)}) with only one copy`,
+    replication.outOfSpace && 'no other node has space',
+    offlineFiles > 0 && `${offlineFiles} (${sizeText(offlineBytes)}) only on offline nodes`,
+    replication.checking && 'still counting',
+  ].filter((part) => part !== false);
+  return parts.length === 0 ? 'none with only one copy' : paint('yellow', parts.join(', '));
+}
+
+function apartText({ nodes, yields }: NonNullable<StatusJson['apart']>): string {
+  const names = nodes.map(({ name }) => oneLine(name)).join(', ');
+  return yields
+    ? `runs are left to ${names}, out of reach; gone for good? skein cluster recover`
+    : `${names}, out of reach, may still execute what only one may; off? skein node vouch ${oneLine(nodes[0]?.name ?? '')}`;
+}
+
+function mergeText(merge: NonNullable<StatusJson['merges']>[number], paint: Paint): string {
+  const { from, into, forMs, runsLeft, bytesLeft, blocked } = merge;
+  const which = oneLine(`cell ${from.slice(0, 8)} into ${into.slice(0, 8)}, for ${age(forMs)}`);
+  if (blocked !== undefined)
+    return paint('red', `${which}, blocked (${oneLine(blocked.code)}): ${oneLine(blocked.text)}`);
+  const bytes = bytesLeft === 0 ? '' : `, sending ${size(bytesLeft)}`;
+  return paint(
+    'yellow',
+    `${which}, in progress: ${runsLeft} ${runsLeft === 1 ? 'run' : 'runs'} left${bytes}`,
+  );
+}
+
+function seats(list: StatusJson['voters'], paint: Paint): string {
+  if (list.length === 0) return 'none';
+  return list
+    .map((seat) =>
+      seat.alive
+        ? nodeLabel(oneLine(seat.name), seat.nodeId)
+        : paint('red', `${nodeLabel(oneLine(seat.name), seat.nodeId)} lost`),
+    )
+    .join(', ');
+}
+
+function losses(status: StatusJson, paint: Paint): string {
+  const { advice, safer = '', quorum, lossesTolerated, replication } = status;
+  const filesAtRisk = replication?.checking === true || (replication?.singleCopyFiles ?? 0) > 0;
+  const colour = !quorum ? 'red' : lossesTolerated === 0 || filesAtRisk ? 'yellow' : 'green';
+  return `${paint(colour, oneLine(advice))}${safer === '' ? '' : `; ${oneLine(safer)}`}`;
+}

@@ -1,0 +1,280 @@
+/** `skein runs download`: the files that a run left, and what is known of it. */
+import { readFile } from 'node:fs/promises';
+import path from 'node:path';
+import { Readable } from 'node:stream';
+import type { BlobFolder, FileMarks } from '../../core/cell/spec/types.ts';
+import { SkeinError } from '../../errors.ts';
+import { PACKED_BYTES_MAX, unpacked } from '../../io/blobs/pack.ts';
+import { mark } from '../../io/file-marks.ts';
+import { inParallel } from '../../io/in-parallel.ts';
+import { folderName, foldersOf, modulesCalled, RUN_FILE, safePath } from '../../io/run-folders.ts';
+import type { BlobFilesJson } from '../../io/http/views/blobs.ts';
+import type { ModuleJson, RunJson } from '../../io/http/views/runs.ts';
+import { untilHere } from '../commands/blob.ts';
+import { isTransient, type Client } from '../client/client.ts';
+import type { EndpointFlags } from '../client/endpoints.ts';
+import { exitCodes, type ExitCode } from '../exit-codes.ts';
+import { oneLine, size } from '../output/format.ts';
+import { line, type CliIo } from '../io.ts';
+import { putAside } from './backup-file.ts';
+import { makeFolder, savingFiles, type FileSaver, type SavedMarks } from './save-file.ts';
+import { action, clientFor, withNode, type AddVerb } from '../verb.ts';
+
+/** Of one request: several are under way, each in memory. */
+const PACK_FILES = 500;
+const PACK_BYTES = 2 * 1024 * 1024;
+
+interface DownloadFlags extends EndpointFlags {
+  readonly out?: string;
+  readonly module?: string;
+}
+
+export interface Wanted {
+  /** Below the folder, with `/`. */
+  readonly path: string;
+  readonly cid: string;
+  readonly size: number;
+  readonly executable: boolean;
+  readonly marks?: FileMarks;
+  /** It is a symbolic link to this path, below the folder as well. */
+  readonly link?: string;
+}
+
+/** Files and folders below the folder. */
+export interface WantedTree {
+  readonly files: Wanted[];
+  readonly folders: BlobFolder[];
+}
+
+export const addDownload: AddVerb = (runs, context) => {
+  withNode(
+    runs
+      .command('download <run>')
+      .description('the files that its modules left, as MODULE/OUTPUT/…, and run.json'),
+  )
+    .option('--out <dir>', 'where to put them; the short id of the run if left out')
+    .option('--module <name>', 'only those of one module')
+    .action(
+      action(context, (run: string, flags: DownloadFlags) =>
+        savingFiles(
+          context.io,
+          (saver) => download(context.io, saver, run, flags),
+          async (from, to) => (await isOlderView(from, to)) || putAside(context.io, from, to),
+        ),
+      ),
+    );
+};
+
+async function download(
+  io: CliIo,
+  saver: FileSaver,
+  run: string,
+  flags: DownloadFlags,
+): Promise<ExitCode> {
+  const client = clientFor(io, flags);
+  const found = await client.get<RunJson>(
+    `/api/v1/runs/${encodeURIComponent(run)}?consistency=strong`,
+  );
+  const modules = await modulesCalled(found, flags.module, async (name) =>
+    client.get<ModuleJson>(
+      `/api/v1/runs/${found.runId}/modules/${encodeURIComponent(name)}?consistency=strong`,
+    ),
+  );
+  const folder = path.resolve(io.cwd, flags.out ?? found.shortId);
+  const wanted: Wanted[] = [];
+  const inner: BlobFolder[] = [];
+  const folders = foldersOf(found.moduleList);
+  for (const module of modules) {
+    const tree = await filesOf(client, module, folders.get(module.name)!);
+    for (const file of tree.files) wanted.push(file);
+    for (const below of tree.folders) inner.push(below);
+  }
+  await makeFolder(folder);
+  await saver.whole(
+    Readable.from([`${JSON.stringify(found, null, 2)}\n`]),
+    path.join(folder, RUN_FILE),
+  );
+  await saveAll({ io, client, saver, folder }, wanted, inner);
+  if (wanted.length === 0)
+    line(
+      io.stdout,
+      `No files: ${flags.module === undefined ? 'no module of this run has left any' : `${flags.module} has left none`}${found.finishedAt === null ? ' so far' : ''}; run.json is in ${folder}`,
+    );
+  else
+    line(
+      io.stdout,
+      `${wanted.length} ${wanted.length === 1 ? 'file' : 'files'}, ${size(wanted.reduce((sum, file) => sum + file.size, 0))}, and run.json in ${folder}`,
+    );
+  return exitCodes.ok;
+}
+
+/** What was known of the same run earlier is replaced by what is known of it today. */
+async function isOlderView(from: string, to: string): Promise<boolean> {
+  if (path.basename(to) !== RUN_FILE) return false;
+  const [today, earlier] = await Promise.all([from, to].map(runIdIn));
+  return today !== undefined && today === earlier;
+}
+
+async function runIdIn(file: string): Promise<unknown> {
+  try {
+    return (JSON.parse(await readFile(file, 'utf8')) as Partial<RunJson> | null)?.runId;
+  } catch {
+    return undefined;
+  }
+}
+
+async function filesOf(client: Client, { files }: ModuleJson, own: string): Promise<WantedTree> {
+  const wanted: WantedTree = { files: [], folders: [] };
+  for (const [output, ref] of Object.entries(files)) {
+    const root = `${own}/${folderName(output)}`;
+    const below = <T extends { readonly path: string; readonly link?: string }>(entry: T): T => ({
+      ...entry,
+      path: `${root}/${safePath(entry.path)}`,
+      ...(entry.link === undefined ? {} : { link: `${root}/${safePath(entry.link)}` }),
+    });
+    const tree = await treeOf(client, ref);
+    for (const file of tree.files) wanted.files.push(below(file));
+    for (const folder of tree.folders ?? []) wanted.folders.push(below(folder));
+  }
+  return wanted;
+}
+
+/** All that is known of the files of one output. */
+export async function treeOf(
+  client: Client,
+  ref: ModuleJson['files'][string],
+): Promise<Omit<BlobFilesJson, 'count'>> {
+  const { kind, cid, name, size: bytes, marks, details } = ref;
+  if (kind !== 'tree') {
+    const file = { path: name, cid, size: bytes, executable: kind === 'program' };
+    return { files: [marks === undefined ? file : { ...file, marks }] };
+  }
+  await untilHereQuietly(client, cid);
+  if (details === undefined) return client.get<BlobFilesJson>(`/api/v1/blobs/${cid}/files`);
+  await untilHereQuietly(client, details.cid);
+  return client.get<BlobFilesJson>(`/api/v1/blobs/${cid}/files?details=${details.cid}`);
+}
+
+export async function untilHereQuietly(client: Client, cid: string): Promise<void> {
+  await untilHere(() => undefined, client, `/api/v1/blobs/${cid}`);
+}
+
+/** Small files are asked for many at a time: one request for each would take longer than the files themselves. */
+function packed(wanted: readonly Wanted[]): {
+  readonly packs: readonly (readonly Wanted[])[];
+  readonly alone: readonly Wanted[];
+} {
+  const packs: Wanted[][] = [];
+  const alone: Wanted[] = [];
+  let bytes = Infinity;
+  for (const file of wanted) {
+    if (file.size > PACKED_BYTES_MAX) {
+      alone.push(file);
+      continue;
+    }
+    if (bytes + file.size > PACK_BYTES || packs.at(-1)!.length === PACK_FILES) {
+      packs.push([]);
+      bytes = 0;
+    }
+    packs.at(-1)!.push(file);
+    bytes += file.size;
+  }
+  return {
+    packs: packs.filter(({ length }) => length > 1),
+    alone: [...alone, ...packs.filter(({ length }) => length === 1).flat()],
+  };
+}
+
+/** Where files come from and go to. */
+export interface Place {
+  readonly io: CliIo;
+  readonly client: Client;
+  readonly saver: FileSaver;
+  readonly folder: string;
+}
+
+export async function saveAll(
+  place: Place,
+  wanted: readonly Wanted[],
+  folders: readonly BlobFolder[] = [],
+): Promise<void> {
+  const real = folders.filter(({ link }) => link === undefined);
+  const above = [...wanted, ...folders].map((entry) => path.posix.dirname(entry.path));
+  for (const below of new Set([...above, ...real.map((folder) => folder.path)]))
+    await makeFolder(targetOf(place.folder, { path: below }));
+  const unlinked: Wanted[] = [];
+  for (const file of wanted) if (!(await saveLink(place, file, false))) unlinked.push(file);
+  const { packs, alone } = packed(unlinked);
+  await inParallel(packs, (files) => saveMany(place, files));
+  await inParallel(alone, (file) => save(place, file));
+  for (const folder of folders) await saveLink(place, folder, true);
+  await markFolders(place.folder, real);
+}
+
+/** They stay open to their owner, who may download again. */
+export async function markFolders(folder: string, made: readonly BlobFolder[]): Promise<void> {
+  // Those within come first, since whatever is made in a folder changes its time.
+  for (const { path: below, marks } of made.toSorted((a, b) => b.path.length - a.path.length))
+    await mark(targetOf(folder, { path: below }), {
+      executable: true,
+      marks: { ...marks, mode: marks.mode | 0o700 },
+    });
+}
+
+/** @returns false for what is no link, or where none can be made. */
+async function saveLink(
+  { saver, folder }: Place,
+  { path: where, link }: Pick<Wanted, 'path' | 'link'>,
+  isFolder: boolean,
+): Promise<boolean> {
+  if (link === undefined) return false;
+  const to = path.posix.relative(path.posix.dirname(where), link) || '.';
+  return saver.link(to, targetOf(folder, { path: where }), isFolder);
+}
+
+/** When they do not come together, on a slow line for instance, they come one by one, however long that takes. */
+async function saveMany(place: Place, files: readonly Wanted[]): Promise<void> {
+  try {
+    await savePack(place, files);
+  } catch (error) {
+    if (!isTransient(error) || place.saver.signal.aborted) throw error;
+    for (const file of files) await save(place, file);
+  }
+}
+
+async function savePack({ client, saver, folder }: Place, files: readonly Wanted[]): Promise<void> {
+  let at = 0;
+  for await (const bytes of unpacked(
+    await client.download('/api/v1/blobs:read', {
+      body: { cids: files.map(({ cid }) => cid) },
+      signal: saver.signal,
+    }),
+  )) {
+    const file = files[at++];
+    if (bytes.byteLength !== file?.size) break;
+    await saver.small(bytes, targetOf(folder, file), marksOf(file));
+  }
+  if (at !== files.length)
+    throw new SkeinError(
+      'API_UNREACHABLE',
+      `the answer with ${files.length} files broke off, or is of other files`,
+    );
+}
+
+async function save({ io, client, saver, folder }: Place, file: Wanted): Promise<void> {
+  const api = `/api/v1/blobs/${file.cid}`;
+  await untilHere((text) => line(io.stderr, `${oneLine(file.path)}: ${text}`), client, api);
+  await saver.whole(
+    await client.download(`${api}/content`, saver),
+    targetOf(folder, file),
+    marksOf(file),
+  );
+}
+
+export function targetOf(folder: string, file: Pick<Wanted, 'path'>): string {
+  return path.join(folder, ...file.path.split('/'));
+}
+
+function marksOf({ executable, marks }: Wanted): SavedMarks {
+  return marks ?? { mode: executable ? 0o777 : 0o666 };
+}

@@ -1,0 +1,78 @@
+/** One output of a module among the results: its files may get places far from each other, and links follow them. */
+import type { BlobFolder } from '../../core/cell/spec/types.ts';
+import type { ModuleJson } from '../../io/http/views/runs.ts';
+import { safePath } from '../../io/run-folders.ts';
+import type { Wanted, WantedTree } from './download.ts';
+import {
+  belowPattern,
+  folderBelowPattern,
+  type ResultFile,
+  type ResultNames,
+} from './result-names.ts';
+
+/** Paths are those among the results. */
+export interface NamedTree {
+  readonly files: readonly Wanted[];
+  /** To folders. */
+  readonly links: readonly BlobFolder[];
+  readonly folders: readonly BlobFolder[];
+}
+
+export class ResultTree {
+  readonly maker: ModuleJson;
+  readonly #output: string;
+  readonly #pattern: string;
+  readonly #files: readonly Wanted[];
+  readonly #links: readonly BlobFolder[];
+  readonly #folders: readonly BlobFolder[];
+
+  constructor(
+    maker: ModuleJson,
+    output: string,
+    { pattern, files, folders }: WantedTree & { readonly pattern: string },
+  ) {
+    this.maker = maker;
+    this.#output = output;
+    this.#pattern = pattern;
+    this.#files = files;
+    this.#links = folders.filter(({ link }) => link !== undefined);
+    this.#folders = folders.filter(({ link }) => link === undefined);
+  }
+
+  /** What needs a name of its own: folders may be shared, links to them may not. */
+  get results(): readonly ResultFile[] {
+    return [...this.#files, ...this.#links].map(({ path }) => this.#result(path));
+  }
+
+  named(names: ResultNames): NamedTree {
+    const given = new Map(
+      [...this.#files, ...this.#links].map(({ path }) => [path, names.nameOf(this.#result(path))]),
+    );
+    const folderOf = (path: string): string => {
+      const below = folderBelowPattern(path, this.#pattern);
+      return below === '' ? '' : names.folderOf({ maker: this.maker, path: safePath(below) });
+    };
+    return {
+      files: this.#files.map(({ link, ...file }) => {
+        const to = link === undefined ? undefined : given.get(link);
+        return { ...file, path: given.get(file.path)!, ...(to === undefined ? {} : { link: to }) };
+      }),
+      links: this.#links.map(({ path, marks, link }) => ({
+        path: given.get(path)!,
+        marks,
+        link: given.get(link!) ?? folderOf(link!),
+      })),
+      folders: this.#folders
+        .map((folder) => ({ ...folder, path: folderOf(folder.path) }))
+        .filter(({ path }) => path !== ''),
+    };
+  }
+
+  #result(path: string): ResultFile {
+    return {
+      maker: this.maker,
+      output: this.#output,
+      path: safePath(belowPattern(path, this.#pattern)),
+    };
+  }
+}

@@ -1,0 +1,137 @@
+/** `skein run --out DIR`: what a run gives to whoever submitted it, in one folder. */
+import { randomBytes } from 'node:crypto';
+import { access, constants, rename, rm } from 'node:fs/promises';
+import path from 'node:path';
+import type { BlobFolder, RunSpec } from '../../core/cell/spec/types.ts';
+import { SkeinError } from '../../errors.ts';
+import type { ModuleJson, RunJson } from '../../io/http/views/runs.ts';
+import type { Client } from '../client/client.ts';
+import { markFolders, saveAll, targetOf, treeOf, type Place } from './download.ts';
+import { printError } from '../errors.ts';
+import { exitCodeOf, exitCodes, type ExitCode } from '../exit-codes.ts';
+import { oneLine, size } from '../output/format.ts';
+import { line, type CliIo } from '../io.ts';
+import { isThere, putAside } from './backup-file.ts';
+import { ResultNames, resultOutputs } from './result-names.ts';
+import { ResultTree } from './result-tree.ts';
+import { makeFolder, savingFiles } from './save-file.ts';
+
+/** Known before the run begins, which may take hours. @throws SkeinError OPTION_INVALID */
+export async function checkOut(folder: string): Promise<void> {
+  await makeFolder(folder);
+  await access(folder, constants.W_OK).catch((cause: Error) => {
+    throw new SkeinError('OPTION_INVALID', `${folder} could not be written: ${cause.message}`);
+  });
+}
+
+/** @param run has ended, well or not: what was made comes, and who failed is known already. */
+export async function bringResults(
+  io: CliIo,
+  client: Client,
+  { run, spec, folder }: { readonly run: string; readonly spec: RunSpec; readonly folder: string },
+): Promise<ExitCode> {
+  const view = await client.get<RunJson>(
+    `/api/v1/runs/${encodeURIComponent(run)}?consistency=strong`,
+  );
+  const outputs = resultOutputs(spec);
+  const patterns = new Map(
+    outputs.map(({ module, output, pattern }) => [
+      `${spec.modules[module]!.name} ${output}`,
+      pattern,
+    ]),
+  );
+  let code: ExitCode = exitCodes.ok;
+  const lacking = (module: ModuleJson, error: unknown): void => {
+    line(io.stderr, `the files of ${oneLine(module.name)} could not be had:`);
+    printError(io, error);
+    code = exitCodeOf(error);
+  };
+  return savingFiles(io, async (saver) => {
+    const trees: ResultTree[] = [];
+    for (const module of view.moduleList)
+      await treesOf(client, module, patterns).then(
+        (found) => trees.push(...found),
+        (error: unknown) => lacking(module, error),
+      );
+    const results = trees.flatMap((tree) => tree.results);
+    const names = new ResultNames(spec, view.moduleList, outputs, results);
+    const named = trees.map((tree) => ({ maker: tree.maker, ...tree.named(names) }));
+    const temporary = path.join(folder, `.skein-${randomBytes(6).toString('hex')}`);
+    const place: Place = { io, client, saver, folder: temporary };
+    const made: BlobFolder[] = [];
+    let files = 0;
+    let bytes = 0;
+    try {
+      for (const module of view.moduleList) {
+        const own = named.filter(({ maker }) => maker === module);
+        const wanted = own.flatMap((tree) => tree.files);
+        const links = own.flatMap((tree) => tree.links);
+        const folders = own.flatMap((tree) => tree.folders);
+        if (wanted.length + links.length + folders.length === 0) continue;
+        try {
+          await saveAll(place, wanted, links);
+          made.push(...(await makeFolders(folder, folders)));
+          for (const entry of [...wanted, ...links]) {
+            saver.signal.throwIfAborted();
+            await putInPlace(io, targetOf(temporary, entry), targetOf(folder, entry));
+          }
+          files += wanted.length;
+          bytes += wanted.reduce((sum, file) => sum + file.size, 0);
+        } catch (error) {
+          if (saver.signal.aborted) throw error;
+          lacking(module, error);
+        }
+      }
+      // Whatever was put into them has changed their times.
+      await markFolders(folder, made);
+    } finally {
+      await rm(temporary, { recursive: true, force: true });
+    }
+    line(
+      io.stderr,
+      files === 0
+        ? `No results: nothing was left that no other module takes`
+        : `${files === 1 ? '1 file' : `${files} files`}, ${size(bytes)}, in ${folder}`,
+    );
+    return code;
+  });
+}
+
+/** @returns those that were not there before: the others keep the modes that their owner gave them. */
+async function makeFolders(
+  folder: string,
+  wanted: readonly BlobFolder[],
+): Promise<readonly BlobFolder[]> {
+  const made: BlobFolder[] = [];
+  for (const below of wanted.toSorted((a, b) => a.path.length - b.path.length)) {
+    const target = targetOf(folder, below);
+    if (await isThere(target)) continue;
+    await makeFolder(target);
+    await markFolders(folder, [below]);
+    made.push(below);
+  }
+  return made;
+}
+
+async function treesOf(
+  client: Client,
+  maker: ModuleJson,
+  patterns: ReadonlyMap<string, string>,
+): Promise<ResultTree[]> {
+  const trees: ResultTree[] = [];
+  for (const [output, ref] of Object.entries(maker.files)) {
+    const pattern = patterns.get(`${maker.item?.of ?? maker.name} ${output}`);
+    if (pattern === undefined) continue;
+    const { files, folders = [] } = await treeOf(client, ref);
+    trees.push(new ResultTree(maker, output, { pattern, files, folders }));
+  }
+  return trees;
+}
+
+/** Nothing is replaced: what has the name already is kept under another one, unless it is the same. */
+async function putInPlace(io: CliIo, from: string, to: string): Promise<void> {
+  // Not every system can make links to folders.
+  if (!(await isThere(from))) return;
+  await makeFolder(path.dirname(to));
+  if (!(await putAside(io, from, to))) await rename(from, to);
+}

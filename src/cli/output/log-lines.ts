@@ -1,0 +1,208 @@
+/** How what modules print is shown: as it is for one module, a line at a time with the module's name for several. */
+import type { LogEventJson } from '../../io/http/views/events.ts';
+import type { LogWriter } from '../../terminal/output.ts';
+import { render } from '../../terminal/sanitize.ts';
+import { oneLine, painter, type Colour } from './format.ts';
+import { hasColour, line, type CliIo } from '../io.ts';
+import { LOG_LINE_BYTES_MAX, LOG_NAME_WIDTH_MAX } from '../limits.ts';
+
+export interface LogLinesInit {
+  readonly io: CliIo;
+  /** Names in front of lines; '' = the bytes as they come. */
+  readonly name: string;
+  /** Of the names. */
+  readonly width: number;
+  readonly colour: Colour;
+  /** Only the last so many lines of what was there already; undefined = all. */
+  readonly tail: number | undefined;
+}
+
+const NEWLINE = 0x0a;
+const RETURN = 0x0d;
+/**
+ * What a line without an end says is shown after this long, and again after twice as long each time: a progress bar is
+ * seen to move, and does not fill a log file.
+ */
+const UNENDED_MS_MIN = 1000;
+const UNENDED_MS_MAX = 30_000;
+const RESET = '\u001b[0m';
+export const logColours: readonly Colour[] = ['cyan', 'green', 'yellow', 'magenta', 'blue', 'red'];
+
+/** The lines of one module. */
+export class LogLines {
+  readonly #init: LogLinesInit;
+  readonly #writer: LogWriter;
+  /** The module's name as it precedes each line; '' if lines have no prefix. */
+  readonly #label: string;
+  readonly #prefix: Buffer;
+  readonly #reset: boolean;
+  /** To be written at the end of an event, all at once: with a write for each line most of the time goes into writing. */
+  #ready: Uint8Array[] = [];
+  /** The beginning of a line whose end has not come. */
+  #open: Buffer[] = [];
+  #openBytes = 0;
+  /** Until `#open` is shown as it is. */
+  #unended: NodeJS.Timeout | undefined;
+  #unendedMs = UNENDED_MS_MIN;
+  /** The beginning of the line that goes on was shown. */
+  #begun = false;
+  /** The last lines of what was there already, until all of it has come: a ring, whose next line goes to `#heldAt`. */
+  #held: Buffer[] | undefined;
+  #heldAt = 0;
+  #executions = 0;
+
+  constructor(init: LogLinesInit) {
+    this.#init = init;
+    const { io, name, width, colour, tail } = init;
+    const coloured = hasColour(io, io.stdout);
+    this.#label =
+      name === ''
+        ? ''
+        : `${painter(coloured)(colour, oneLine(name).padEnd(Math.min(width, LOG_NAME_WIDTH_MAX)))} | `;
+    this.#prefix = Buffer.from(render(this.#label));
+    // A line that is redrawn would overwrite the name in front of it.
+    this.#writer = io.stdout.logWriter({ colours: coloured, redraw: name === '' });
+    // Or the colour of one module's line would go on in the next one's.
+    this.#reset = coloured && name !== '';
+    if (tail !== undefined) this.#held = [];
+  }
+
+  take(event: LogEventJson): void {
+    this.#read(event);
+    this.#write();
+    if (event.type === 'end') {
+      clearTimeout(this.#unended);
+      this.#writer.end();
+    } else if (this.#openBytes > 0 && this.#prefix.length > 0 && this.#held === undefined)
+      this.#unended ??= setTimeout(() => this.#showUnended(), this.#unendedMs).unref();
+  }
+
+  #write(): void {
+    if (this.#ready.length === 0) return;
+    this.#writer.write(Buffer.concat(this.#ready));
+    this.#ready = [];
+  }
+
+  /** The rest of the line, or what is written over it, follows as a line of its own. */
+  #showUnended(): void {
+    this.#unended = undefined;
+    this.#unendedMs = Math.min(2 * this.#unendedMs, UNENDED_MS_MAX);
+    if (this.#openBytes === 0) return;
+    this.#line(Buffer.concat([...this.#takeOpen(), Buffer.of(NEWLINE)]));
+    this.#begun = true;
+    this.#write();
+  }
+
+  /** @param bytes the rest of a line, with its end. */
+  #end(bytes: Buffer): void {
+    const isShown = this.#begun && bytes.every((byte) => byte === NEWLINE || byte === RETURN);
+    this.#begun = false;
+    this.#unendedMs = UNENDED_MS_MIN;
+    if (!isShown) this.#line(bytes);
+  }
+
+  #read(event: LogEventJson): void {
+    switch (event.type) {
+      case 'execution':
+        this.#executions++;
+        if (this.#executions > 1 || event.attempt > 1)
+          this.#note(`attempt ${event.attempt} on ${oneLine(event.node)}`);
+        return;
+      case 'output':
+        return this.#output(
+          event.text === undefined
+            ? Buffer.from(event.base64 ?? '', 'base64')
+            : Buffer.from(event.text),
+        );
+      case 'lost':
+        return this.#note(lostWords(event));
+      case 'idle':
+        return this.#caughtUp();
+      case 'end':
+        this.#caughtUp();
+        if (this.#openBytes > 0 && this.#prefix.length > 0)
+          this.#line(Buffer.concat([...this.#takeOpen(), Buffer.of(NEWLINE)]));
+    }
+  }
+
+  /** Words that are not the module's own go where they do not mix with what it printed. */
+  #note(text: string): void {
+    line(this.#init.io.stderr, `${this.#label}--- ${text}`);
+  }
+
+  #output(bytes: Buffer): void {
+    if (this.#prefix.length === 0 && this.#held === undefined) return void this.#ready.push(bytes);
+    let from = 0;
+    for (let at = bytes.indexOf(NEWLINE); at !== -1; at = bytes.indexOf(NEWLINE, from)) {
+      const end = bytes.subarray(from, at + 1);
+      this.#end(this.#openBytes === 0 ? end : Buffer.concat([...this.#takeOpen(), end]));
+      from = at + 1;
+    }
+    if (from === bytes.length) return;
+    this.#open.push(bytes.subarray(from));
+    this.#openBytes += bytes.length - from;
+    if (this.#openBytes > LOG_LINE_BYTES_MAX)
+      this.#line(
+        Buffer.concat([
+          ...this.#takeOpen(),
+          ...(this.#prefix.length === 0 ? [] : [Buffer.of(NEWLINE)]),
+        ]),
+      );
+  }
+
+  #line(bytes: Buffer): void {
+    const { tail } = this.#init;
+    if (this.#held === undefined) {
+      const shown = this.#prefix.length === 0 ? bytes : lastWritten(bytes);
+      const body =
+        this.#reset && shown.includes(0x1b)
+          ? [shown.subarray(0, -1), Buffer.from(`${RESET}\n`)]
+          : [shown];
+      this.#ready.push(this.#prefix, ...body);
+      return;
+    }
+    if (tail === undefined || tail === 0) return;
+    this.#held[this.#heldAt] = bytes;
+    this.#heldAt = (this.#heldAt + 1) % tail;
+  }
+
+  /** What was there is complete: from now on lines are shown as they come. */
+  #caughtUp(): void {
+    const held = this.#held;
+    if (held === undefined) return;
+    this.#held = undefined;
+    for (const bytes of [...held.slice(this.#heldAt), ...held.slice(0, this.#heldAt)])
+      this.#line(bytes);
+    if (this.#prefix.length === 0 && (this.#init.tail ?? 0) > 0)
+      this.#ready.push(...this.#takeOpen());
+  }
+
+  #takeOpen(): Buffer[] {
+    const open = this.#open;
+    this.#open = [];
+    this.#openBytes = 0;
+    return open;
+  }
+}
+
+/**
+ * Of a line that was written over, as progress bars are, what a terminal shows in the end: the name in front would be
+ * written over as well.
+ */
+function lastWritten(line: Buffer): Buffer {
+  let end = line.at(-1) === NEWLINE ? line.length - 1 : line.length;
+  while (end > 0 && line[end - 1] === RETURN) end--;
+  const start = end === 0 ? 0 : line.lastIndexOf(RETURN, end - 1) + 1;
+  return start === 0 ? line : Buffer.concat([line.subarray(start, end), Buffer.of(NEWLINE)]);
+}
+
+function lostWords({ attempt, node, why }: Extract<LogEventJson, { type: 'lost' }>): string {
+  switch (why) {
+    case 'node':
+      return `the log of attempt ${attempt} was lost with node ${oneLine(node)}`;
+    case 'dropped':
+      return `attempt ${attempt} was stopped on ${oneLine(node)}: the rest of its log is not kept`;
+    case 'silent':
+      return `${oneLine(node)}, which executes attempt ${attempt}, does not answer`;
+  }
+}

@@ -1,0 +1,34 @@
+/** Tables as kubectl prints them: upper-case heads, columns apart by three spaces, nothing else. */
+import stringWidth from 'string-width';
+import { sanitize } from '../../terminal/sanitize.ts';
+
+export interface Column<T> {
+  readonly head: string;
+  readonly cell: (row: T) => string;
+  /** Only with `-o wide`. */
+  readonly wide?: boolean;
+}
+
+const GAP = '   ';
+
+export function table<T>(rows: readonly T[], columns: readonly Column<T>[], wide: boolean): string {
+  const shown = columns.filter((column) => wide || column.wide !== true);
+  const lines = [
+    shown.map((column) => column.head),
+    // Cells are sanitised before they are measured, and cannot start a row of their own.
+    ...rows.map((row) =>
+      shown.map((column) => sanitize(column.cell(row)).replaceAll(/[\t\n]/g, ' ') || '-'),
+    ),
+  ];
+  const widths = shown.map((_column, i) =>
+    lines.reduce((most, cells) => Math.max(most, stringWidth(cells[i] ?? '')), 0),
+  );
+  return lines
+    .map((cells) =>
+      cells
+        .map((cell, i) => cell + ' '.repeat((widths[i] ?? 0) - stringWidth(cell)))
+        .join(GAP)
+        .trimEnd(),
+    )
+    .join('\n');
+}

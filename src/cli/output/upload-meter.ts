@@ -1,0 +1,87 @@
+/** How much of the files that go to a node has been sent. */
+import { Readable } from 'node:stream';
+import { estimate, size } from './format.ts';
+import type { SourceProgress } from '../../pipeline/files/submit-source.ts';
+import { line, type CliIo } from '../io.ts';
+import { ProgressLine } from './progress-line.ts';
+
+export class UploadMeter {
+  readonly #io: CliIo;
+  readonly #line: ProgressLine;
+  readonly #began: number;
+  #total = 0;
+  #sent = 0;
+  #source: SourceProgress | undefined;
+
+  constructor(io: CliIo) {
+    this.#io = io;
+    this.#line = new ProgressLine(io);
+    this.#began = io.now();
+  }
+
+  /** Counts a file. @returns wraps what is read of it, from a byte on: after a cut it may begin anew. */
+  add(bytes: number): (offset: number, content: Readable) => Readable {
+    this.#total += bytes;
+    let at = 0;
+    const reached = (position: number): void => {
+      this.#sent += position - at;
+      at = position;
+      this.#line.tell(() => this.#text());
+    };
+    return (offset, content) => {
+      reached(offset);
+      return Readable.from(counted(content, reached, offset), { objectMode: false });
+    };
+  }
+
+  /** The files beside the pipeline: most of them may be there already. */
+  source(progress: SourceProgress): void {
+    const { files, done, leftOut } = progress;
+    this.#source = done < files ? progress : undefined;
+    if (done === files && leftOut.length > 0) {
+      this.#line.end();
+      line(this.#io.stderr, leftOutText(leftOut));
+    } else if (done < files) this.#line.tell(() => this.#text());
+  }
+
+  /** All is sent, or nothing more will be. */
+  end(): void {
+    this.#line.end();
+  }
+
+  /** `sent 1.2 GiB of 4 GiB (30%), 2m10s left` */
+  #text(): string {
+    if (this.#source !== undefined) return sourceText(this.#source);
+    const share = this.#total === 0 ? 1 : this.#sent / this.#total;
+    const elapsed = this.#io.now() - this.#began;
+    const left =
+      share > 0 && share < 1 ? `, ${estimate((elapsed / share) * (1 - share))} left` : '';
+    return `sent ${size(this.#sent)} of ${size(this.#total)} (${Math.floor(100 * share)}%)${left}`;
+  }
+}
+
+function sourceText({ files, bytes, done }: SourceProgress): string {
+  const share = `${done.toLocaleString('en')} of ${files.toLocaleString('en')} files`;
+  return `source: looked at ${share} (${size(bytes)}), sending what is new`;
+}
+
+/** Named one by one. */
+const NAMED_MAX = 3;
+
+function leftOutText(names: readonly string[]): string {
+  const more = names.length > NAMED_MAX ? ` and ${names.length - NAMED_MAX} more` : '';
+  const shown = names.slice(0, NAMED_MAX).map((name) => JSON.stringify(name));
+  return `source: left out, since no other machine could use it: ${shown.join(', ')}${more}`;
+}
+
+async function* counted(
+  content: Readable,
+  reached: (position: number) => void,
+  offset: number,
+): AsyncGenerator<Buffer, void, void> {
+  let position = offset;
+  for await (const chunk of content as AsyncIterable<Buffer>) {
+    yield chunk;
+    reached((position += chunk.length));
+  }
+}
