@@ -1,9 +1,9 @@
 /** The API of this node, from the document that it has of itself: what each operation takes and answers, and how to call it. */
 import { useSignal } from '@preact/signals';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
-import { ask } from './api.ts';
-import { runs, status } from './cluster.ts';
-import { copyText } from './copy.ts';
+import { ask } from './api/api.ts';
+import { runs, status } from './api/cluster.ts';
+import { copyText } from './ui/copy.ts';
 import {
   curlOf,
   fits,
@@ -14,7 +14,7 @@ import {
   type ApiOperation,
   type Field,
 } from './operations.ts';
-import { Worded } from './parts.tsx';
+import { Worded } from './ui/components.tsx';
 import { query, setQuery } from './route.ts';
 
 /** Characters of an answer that are shown. */

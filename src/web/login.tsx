@@ -1,7 +1,7 @@
 /** For whoever is not the node's own user on its own machine. */
 import { signal } from '@preact/signals';
 import type { TargetedSubmitEvent } from 'preact';
-import { tell } from './api.ts';
+import { tell } from './api/api.ts';
 
 /** Why the last try did not work. */
 export const refused = signal('');

@@ -1,25 +1,25 @@
 /** The page of a node. */
 import { render } from 'preact';
-import { isLockedOut, isSilent, watchCluster } from './cluster.ts';
-import { overlay } from './keys.ts';
-import { late } from './late.tsx';
-import { logInByLink } from './login-link.ts';
+import { isLockedOut, isSilent, watchCluster } from './api/cluster.ts';
+import { overlay } from './ui/keys.ts';
+import { late } from './ui/lazy.tsx';
+import { logInByLink } from './api/login-link.ts';
 import { Login, refused } from './login.tsx';
-import { Now } from './now.tsx';
+import { Now } from './overview/overview.tsx';
 import { path } from './route.ts';
-import { Run } from './run.tsx';
-import { Top } from './top.tsx';
-import { PartitionWarning } from './writes.tsx';
+import { Run } from './run/run.tsx';
+import { Top } from './ui/header.tsx';
+import { PartitionWarning } from './api/writes.tsx';
 // Late parts share them. From here they come at once, and not after the part that needs them.
-import './canvas.ts';
-import './machine-head.tsx';
+import './ui/canvas.ts';
+import './machines/machine-head.tsx';
 
-const NewRunPart = late(() => import('./new-run.tsx'));
-const MachinesPart = late(() => import('./machines.tsx'));
+const NewRunPart = late(() => import('./new-run/new-run.tsx'));
+const MachinesPart = late(() => import('./machines/machines.tsx'));
 const ApiPart = late(() => import('./api-page.tsx'));
-const OverlayPart = late(() => import('./finder.tsx'));
-const QueuePart = late(() => import('./queue.tsx'));
-const RunsPart = late(() => import('./runs.tsx'));
+const OverlayPart = late(() => import('./ui/finder.tsx'));
+const QueuePart = late(() => import('./overview/queue.tsx'));
+const RunsPart = late(() => import('./overview/runs.tsx'));
 const SimulatorPart = late(() => import('./simulator/on-node.tsx'));
 
 function Page() {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import type { ClusterEventJson, RunEventJson } from '../../src/io/http/views/events.ts';
 import type { ModuleExecutionsJson } from '../../src/io/http/views/runs.ts';
-import { EventParser, type StreamEvent } from '../../src/web/event-parser.ts';
+import { EventParser, type StreamEvent } from '../../src/web/api/event-parser.ts';
 import { assertAccessible, noBrowser, openPage } from './support/browser.ts';
 import { scenario } from './support/scenario.ts';
 import type { TestNode } from './support/test-node.ts';

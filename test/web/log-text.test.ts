@@ -1,7 +1,7 @@
 /** What modules print is text: coloured where they say so, and never anything else. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { linesOf } from '../../src/web/log-text.ts';
+import { linesOf } from '../../src/web/logs/log-text.ts';
 
 const texts = (text: string): string[] =>
   linesOf(text).map((line) => line.map((span) => span.text).join(''));

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
 import type { LogEventJson } from '../../src/io/http/views/events.ts';
-import { between, LogWindow, placeOf } from '../../src/web/log-window.ts';
+import { between, LogWindow, placeOf } from '../../src/web/logs/log-window.ts';
 
 /** As the node tells it, in pieces of so many characters. */
 function told(text: string, piece: number, fence = 1, from = 0): LogEventJson[] {

@@ -1,8 +1,8 @@
 /** What a run waited for, and the sentence that says what to do. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { moduleOf, timesOf } from '../../src/web/executions.ts';
-import { advice, longestPath } from '../../src/web/longest-path.ts';
+import { moduleOf, timesOf } from '../../src/web/run/executions.ts';
+import { advice, longestPath } from '../../src/web/run/longest-path.ts';
 import { runOf, type TestModule } from './support/run.ts';
 
 function told(modules: readonly TestModule[]): readonly [path: string, words: string] {

@@ -1,7 +1,7 @@
 /** The list of a run in other orders. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { ordered } from '../../src/web/orders.ts';
+import { ordered } from '../../src/web/run/orders.ts';
 import { runOf, submittedAt } from './support/run.ts';
 
 test('by state, by how long it took or has taken so far, by its start', () => {

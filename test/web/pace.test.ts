@@ -1,7 +1,7 @@
 /** What changes all the time is drawn again, but not for each change. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { Pace } from '../../src/web/pace.ts';
+import { Pace } from '../../src/web/ui/redraw.ts';
 
 test('many who ask get one drawing; who asks while it is drawn gets another', (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });

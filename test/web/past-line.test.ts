@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { linePath, rangeOf } from '../../src/web/past-line.ts';
+import { linePath, rangeOf } from '../../src/web/ui/sparkline.ts';
 
 test('a line has gaps where nothing was heard, and stays in its box', () => {
   assert.equal(linePath([null, 0.5, 1.7, null, -1, null]), 'M1 0.5L1 0.5L2 0M4 1L4 1');

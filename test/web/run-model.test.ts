@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { RunEventJson } from '../../src/io/http/views/events.ts';
 import type { RunTableJson } from '../../src/io/http/views/runs.ts';
-import { RunModel } from '../../src/web/run-model.ts';
+import { RunModel } from '../../src/web/run/run-model.ts';
 
 const submittedAt = '2026-03-01T12:00:00.000Z';
 

@@ -1,8 +1,8 @@
 /** A bar of progress. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { noCounts } from '../../src/web/run-model.ts';
-import { sharesOf } from '../../src/web/shares.ts';
+import { noCounts } from '../../src/web/run/run-model.ts';
+import { sharesOf } from '../../src/web/ui/progress-shares.ts';
 
 test('it fills from the left, and one failure among thousands is seen', () => {
   const shares = sharesOf({ ...noCounts(), waiting: 3000, running: 12, failed: 1, done: 5000 });

@@ -1,7 +1,7 @@
 /** Every module as a square. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { Squares } from '../../src/web/squares.ts';
+import { Squares } from '../../src/web/run/squares.ts';
 
 test('where squares touch each other, neighbours in a row that look the same are painted as one', () => {
   const modules = Array.from({ length: 100_000 }, (_, module) => module);

@@ -1,7 +1,7 @@
 /** Thousands of modules as a handful of steps. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { around, groupName, stepsOf, sumOf } from '../../src/web/steps.ts';
+import { around, groupName, stepsOf, sumOf } from '../../src/web/run/steps.ts';
 import { runOf, type TestModule } from './support/run.ts';
 
 function told(modules: readonly TestModule[]): string[] {

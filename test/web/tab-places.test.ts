@@ -1,7 +1,7 @@
 /** Tabs of one browser share its few connections to a node. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { Places } from '../../src/web/tab-places.ts';
+import { Places } from '../../src/web/api/tab-slots.ts';
 
 test('the first tabs hold their streams; who comes later reads in turns, until one of them is gone', () => {
   const tabs = ['1', '2', '3'].map((tab) => new Places(tab));

@@ -1,12 +1,12 @@
 /** The picture of a run over time is painted whole, wherever its bars lie. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { Bars } from '../../src/web/bars.ts';
-import type { Canvas } from '../../src/web/canvas.ts';
-import { timesOf } from '../../src/web/executions.ts';
-import { lanesOf } from '../../src/web/lanes.ts';
-import { TimeAxis } from '../../src/web/time-axis.ts';
-import { paintBars } from '../../src/web/time-paint.ts';
+import { Bars } from '../../src/web/run/bars.ts';
+import type { Canvas } from '../../src/web/ui/canvas.ts';
+import { timesOf } from '../../src/web/run/executions.ts';
+import { lanesOf } from '../../src/web/run/lanes.ts';
+import { TimeAxis } from '../../src/web/run/time-axis.ts';
+import { paintBars } from '../../src/web/run/time-paint.ts';
 import { runOf, submittedAt } from './support/run.ts';
 
 test('an execution that has begun this moment, at the edge of the picture, does not end the painting', () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { ago, amount, bytes, duration, leftText } from '../../src/web/words.ts';
+import { ago, amount, bytes, duration, leftText } from '../../src/web/ui/format.ts';
 
 test('durations have two parts at most', () => {
   const cases: readonly (readonly [number, string])[] = [

@@ -2,9 +2,9 @@
 import type { Step as Simulated, Works } from '../../../sim/browser/works.ts';
 import type { NodeListJson } from '../../io/http/views/cluster.ts';
 import type { RunTableJson } from '../../io/http/views/runs.ts';
-import { RunModel, stateOf } from '../run-model.ts';
-import { inOrder, stepsOf, sumOf } from '../steps.ts';
-import { amount } from '../words.ts';
+import { RunModel, stateOf } from '../run/run-model.ts';
+import { inOrder, stepsOf, sumOf } from '../run/steps.ts';
+import { amount } from '../ui/format.ts';
 
 /** All machines run in one thread of the browser. */
 const MACHINES_MAX = 25;

@@ -1,8 +1,8 @@
 /** The third door: the runs and machines of the cluster whose page this is. */
 import { useEffect, useRef } from 'preact/hooks';
-import { get, nodeNow } from '../api.ts';
-import { nodes, runs } from '../cluster.ts';
-import { Badge, stateOfRun } from '../parts.tsx';
+import { get, nodeNow } from '../api/api.ts';
+import { nodes, runs } from '../api/cluster.ts';
+import { Badge, stateOfRun } from '../ui/components.tsx';
 import { query, setQuery } from '../route.ts';
 import { openOwn } from './opening.ts';
 import { ownCluster } from './own-cluster.ts';

@@ -1,7 +1,7 @@
 /** What somebody sees, in words that need no others: how it stands, why, and what could be tried next. */
 import type { Action } from '../../../sim/browser/story.ts';
 import type { SessionView } from '../../../sim/browser/view.ts';
-import { amount } from '../words.ts';
+import { amount } from '../ui/format.ts';
 import { islandsOf } from './looks.ts';
 
 export interface Telling {

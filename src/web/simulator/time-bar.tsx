@@ -1,5 +1,5 @@
 /** Time under one's thumb: play, slower, faster, back to any moment. */
-import { duration } from '../words.ts';
+import { duration } from '../ui/format.ts';
 import { speeds, type Player } from './player.ts';
 
 /** An empty bar is not shorter than this. */

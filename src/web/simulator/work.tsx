@@ -1,9 +1,9 @@
 /** The runs of the simulated cluster, and how far they are. */
 import type { Action } from '../../../sim/browser/story.ts';
 import type { RunView, SessionView } from '../../../sim/browser/view.ts';
-import { Bar, Badge } from '../parts.tsx';
-import { noCounts, type State } from '../run-model.ts';
-import { duration } from '../words.ts';
+import { Bar, Badge } from '../ui/components.tsx';
+import { noCounts, type State } from '../run/run-model.ts';
+import { duration } from '../ui/format.ts';
 import { works } from './works.ts';
 
 const RUNS_SHOWN = 4;

@@ -1,6 +1,6 @@
 /** Runs for tests of the page, said in a few words. */
 import type { RunTableJson } from '../../../src/io/http/views/runs.ts';
-import { RunModel, type Phase } from '../../../src/web/run-model.ts';
+import { RunModel, type Phase } from '../../../src/web/run/run-model.ts';
 
 export const submittedAt = Date.parse('2026-03-01T12:00:00.000Z');
 

@@ -66,13 +66,13 @@ function bytesOf(file: string, suffix: string): Promise<Buffer> {
   return suffix === '' ? bytes.catch(() => readFile(`${file}.gz`).then(promisify(gunzip))) : bytes;
 }
 
-/** Parts of the program that a run needs for what its address says (src/web/run.tsx): word of the query, beginning of the file. */
+/** Parts of the program that a run needs for what its address says (src/web/run/run.tsx): word of the query, beginning of the file. */
 const runParts = [
   ['view', 'pictures-'],
   ['module', 'module-panel-'],
 ] as const;
 
-/** The browser asks for the modules of a run (`paths.table` in src/web/api.ts) while it still loads the program that shows them. */
+/** The browser asks for the modules of a run (`paths.table` in src/web/api/api.ts) while it still loads the program that shows them. */
 function askedAhead(run: string, url: string, names: ReadonlySet<string>): string {
   const query = new URLSearchParams(url.split('?')[1]);
   const table = `/api/v1/runs/${encodeURIComponent(run)}/table`;

@@ -1,0 +1,48 @@
+/** Which streams of this tab are held, and which are read in turns, since the browser has other tabs (see tab-slots.ts). */
+import { computed, signal, type ReadonlySignal } from '@preact/signals';
+import { Places, type TabNews } from './tab-slots.ts';
+
+/** So often each tab says that it is there. */
+const NEWS_MS = 2000;
+
+const streams = signal<readonly symbol[]>([]);
+const places = new Places(`${Date.now()} ${Math.random()}`);
+const free = signal(places.free(performance.now()));
+const tabs = new BroadcastChannel('skein-streams');
+
+function tell(): void {
+  // Whoever does not look can wait a little.
+  places.wanted = document.hidden ? 0 : streams.peek().length;
+  // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a channel has one origin
+  tabs.postMessage(places.news);
+  look();
+}
+
+function look(): void {
+  free.value = document.hidden ? 0 : places.free(performance.now());
+}
+
+tabs.addEventListener('message', ({ data }: MessageEvent<TabNews>) => {
+  if (places.heard(data, performance.now())) tell();
+  look();
+});
+document.addEventListener('visibilitychange', tell);
+setInterval(tell, NEWS_MS);
+
+export interface HeldStream {
+  readonly isHeld: ReadonlySignal<boolean>;
+  end(): void;
+}
+
+export function holdStream(): HeldStream {
+  const own = Symbol();
+  streams.value = [...streams.peek(), own];
+  tell();
+  return {
+    isHeld: computed(() => streams.value.indexOf(own) < free.value),
+    end: () => {
+      streams.value = streams.peek().filter((other) => other !== own);
+      tell();
+    },
+  };
+}

@@ -1,0 +1,165 @@
+/** Reads a log as somebody looks at it: from its end, or around a place, and further where one scrolls to. */
+import { signal } from '@preact/signals';
+import type { LogEventJson, LogHitsJson } from '../../io/http/views/events.ts';
+import { ask, Refusal } from '../api/api.ts';
+import { EventParser } from '../api/event-parser.ts';
+import { followEvents } from '../api/event-stream.ts';
+import { LogWindow, type Execution, type LogBlock } from './log-window.ts';
+
+/** Asked for at a time. */
+const LINES = 400;
+
+export interface LogView {
+  readonly blocks: readonly LogBlock[];
+  readonly executions: readonly Execution[];
+  /** All that stands before is here. */
+  readonly isWhole: boolean;
+  /** What is printed from now on comes by itself; else there is more to be had below. */
+  readonly isLive: boolean;
+  /** The module has ended, and so has its log. */
+  readonly isOver: boolean;
+  readonly isLoading: boolean;
+  readonly problem: string;
+}
+
+const nothing: LogView = {
+  blocks: [],
+  executions: [],
+  isWhole: false,
+  isLive: true,
+  isOver: false,
+  isLoading: true,
+  problem: '',
+};
+
+export class LogReader {
+  readonly view = signal<LogView>(nothing);
+  readonly #path: string;
+  #window = new LogWindow();
+  #stop: () => void = () => undefined;
+  /** Of one who reads further above nothing is taken away, and nothing is added without end. */
+  isAtEnd = true;
+  #turn = 0;
+
+  constructor(run: string, module: string) {
+    this.#path = logPath(run, module);
+  }
+
+  /** @param place of a line; '' = the end. */
+  open(place: string): void {
+    this.close();
+    this.#window = new LogWindow();
+    this.view.value = nothing;
+    this.isAtEnd = place === '';
+    if (place === '') this.#follow(`tail=${LINES}`, Infinity);
+    else
+      void this.#before(place, LINES / 4).then((turn) => {
+        if (turn === this.#turn) this.#follow(`after=${place}`, LINES);
+      });
+  }
+
+  has(place: string): boolean {
+    return this.#window.has(place);
+  }
+
+  /** What stands before the first line that is here. */
+  async earlier(): Promise<void> {
+    const { isLoading, isWhole } = this.view.peek();
+    if (isLoading || isWhole || this.#window.start === '') return;
+    await this.#before(this.#window.start, LINES);
+    if (!this.#window.dropLast()) return;
+    this.#stop();
+    this.#change({ isLive: false, isOver: false });
+  }
+
+  /** What follows the last line that is here. */
+  later(): void {
+    if (this.view.peek().isLive || this.view.peek().isLoading) return;
+    this.#follow(`after=${this.#window.next}`, LINES);
+  }
+
+  close(): void {
+    this.#turn++;
+    this.#stop();
+  }
+
+  #change(part: Partial<LogView>): void {
+    const { blocks, executions } = this.#window;
+    this.view.value = { ...this.view.peek(), blocks: [...blocks], executions, ...part };
+  }
+
+  /** @returns the turn in which it was asked for. */
+  async #before(place: string, lines: number): Promise<number> {
+    const turn = this.#turn;
+    this.#change({ isLoading: true });
+    try {
+      const response = await ask(`${this.#path}?before=${place}&tail=${lines}`, {
+        headers: { accept: 'text/event-stream' },
+      });
+      const events = new EventParser()
+        .push(await response.text())
+        .map(({ data }) => JSON.parse(data) as LogEventJson);
+      if (turn !== this.#turn) return turn;
+      const found = this.#window.takeBefore(events);
+      this.#change({ isLoading: false, isWhole: this.#isWhole(found, lines), problem: '' });
+    } catch (error) {
+      if (turn === this.#turn) this.#change({ isLoading: false, problem: textOf(error) });
+    }
+    return turn;
+  }
+
+  /** Fewer lines than were asked for, from the first byte on, are all that there were. */
+  #isWhole(found: number, wanted: number): boolean {
+    return found === 0 || (found < wanted && this.#window.start.endsWith('.0'));
+  }
+
+  /** @param linesMax after which it waits until more is wanted. */
+  #follow(query: string, linesMax: number): void {
+    this.#stop();
+    const { added } = this.#window;
+    let isCaughtUp = false;
+    this.#change({ isLive: true, isOver: false });
+    const stop = followEvents(`${this.#path}?follow=true&${query}`, {
+      after: '',
+      last: 'final',
+      events: (events) => {
+        let { isWhole } = this.view.peek();
+        let isLive = true;
+        for (const { type, data } of events) {
+          const left = isCaughtUp ? Infinity : linesMax - (this.#window.added - added);
+          this.#window.take(JSON.parse(data) as LogEventJson, left);
+          if (!isCaughtUp && (type === 'idle' || type === 'final')) {
+            isCaughtUp = true;
+            if (linesMax === Infinity) isWhole = this.#isWhole(this.#window.lines, LINES);
+          }
+          // Whoever reads on from a place is far from the first lines, too.
+          if ((this.isAtEnd || !isCaughtUp) && this.#window.dropFirst()) isWhole = false;
+          const isEnough = !isCaughtUp && this.#window.added - added >= linesMax;
+          isLive = !isEnough && (this.isAtEnd || !this.#window.isFull);
+          if (!isLive) break;
+        }
+        if (!isLive) stop();
+        const isOver = isLive && events.some(({ type }) => type === 'final');
+        this.#change({ isLive, isOver, isWhole, isLoading: false, problem: '' });
+      },
+      failed: ({ message }: Refusal) => this.#change({ isLoading: false, problem: message }),
+    });
+    this.#stop = stop;
+  }
+
+  /** In the whole log, wherever one reads. */
+  async find(text: string, wanted: AbortSignal): Promise<LogHitsJson> {
+    const response = await ask(`${this.#path}/hits?text=${encodeURIComponent(text)}`, {
+      signal: wanted,
+    });
+    return (await response.json()) as LogHitsJson;
+  }
+}
+
+function textOf(error: unknown): string {
+  return error instanceof Refusal ? error.message : 'The node did not answer.';
+}
+
+export function logPath(run: string, module: string): string {
+  return `runs/${encodeURIComponent(run)}/modules/${encodeURIComponent(module)}/log`;
+}

@@ -1,0 +1,169 @@
+/** What a module printed: its end at once, on as it is printed, and all of it for whoever scrolls or searches. */
+import type { VNode } from 'preact';
+import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
+import { Spans } from './log-lines.tsx';
+import { LogReader } from './log-reader.ts';
+import { LogSearch, markFound } from './log-search.tsx';
+import { linesOf } from './log-text.ts';
+import { between, placeOf, type LogBlock } from './log-window.ts';
+import { isPlain, query, setQuery } from '../route.ts';
+
+/** So near to an end one is there, or wants more. */
+const NEAR_PX = 40;
+const MORE_PX = 600;
+/** Of a longer line only the beginning is drawn. */
+const LINE_SHOWN = 10_000;
+
+export function LogView({ run, module, title }: { run: string; module: string; title: string }) {
+  const reader = useRef(new LogReader(run, module)).current;
+  const box = useRef<HTMLDivElement>(null);
+  /** The line on top, and where it was: it stays there, whatever comes before it. */
+  const anchor = useRef<{ readonly line: HTMLElement; readonly top: number } | undefined>(
+    undefined,
+  );
+  const chosen = query('line');
+  const text = query('text');
+  const { blocks, executions, isWhole, isLive, isLoading, problem } = reader.view.value;
+
+  useLayoutEffect(() => {
+    if (chosen !== '' && reader.has(chosen)) return;
+    if (chosen !== '' || reader.view.peek().blocks.length === 0) reader.open(chosen);
+  }, [reader, chosen]);
+  useEffect(() => () => reader.close(), [reader]);
+
+  const isThere = chosen !== '' && reader.has(chosen);
+  useLayoutEffect(() => {
+    const { line, top } = anchor.current ?? {};
+    if (reader.isAtEnd) box.current!.scrollTop = box.current!.scrollHeight;
+    else if (line?.isConnected === true) box.current!.scrollTop = line.offsetTop - top!;
+    markFound(box.current!, text);
+  }, [reader, blocks, text]);
+  useLayoutEffect(() => {
+    if (!isThere) return;
+    const line = lineAt(box.current!, chosen);
+    line?.classList.add('chosen');
+    if (line !== null && !isSeen(box.current!, line)) line.scrollIntoView({ block: 'center' });
+    return () => line?.classList.remove('chosen');
+  }, [chosen, isThere]);
+
+  const onScroll = (): void => {
+    const { scrollTop, clientHeight, scrollHeight } = box.current!;
+    const below = scrollHeight - scrollTop - clientHeight;
+    reader.isAtEnd = isLive && below < NEAR_PX;
+    const line = firstSeen(box.current!);
+    anchor.current = line && { line, top: line.offsetTop - scrollTop };
+    if (scrollTop < MORE_PX && !reader.isAtEnd) void reader.earlier();
+    if (below < MORE_PX) reader.later();
+  };
+  const toEnd = (): void => {
+    setQuery({ line: '' });
+    reader.open('');
+  };
+  return (
+    <>
+      <LogSearch reader={reader} />
+      <div
+        class="log"
+        ref={box}
+        onScroll={onScroll}
+        role="region"
+        aria-label={`What ${title} printed`}
+        tabIndex={0}
+      >
+        {isWhole || blocks.length === 0 ? null : (
+          <button type="button" class="link" onClick={() => void reader.earlier()}>
+            Earlier lines
+          </button>
+        )}
+        {problem === '' ? null : <p class="reason">{problem}</p>}
+        {blocks.length === 0 && problem === '' && !isLoading ? (
+          <p class="soft">It has printed nothing yet.</p>
+        ) : null}
+        {executions.map((execution, at) => {
+          const { fence } = execution;
+          const own = blocks.filter((block) => block.fence === fence);
+          const note = between(executions[at - 1], execution);
+          return (
+            <section key={fence}>
+              {note === '' ? null : <p class="note">{note}</p>}
+              {own.length === 0 ? null : <pre>{own.map(drawn)}</pre>}
+            </section>
+          );
+        })}
+        <Last text={between(executions.at(-1), undefined)} />
+      </div>
+      {isLive ? null : (
+        <button type="button" class="to-end" onClick={toEnd}>
+          To the end
+        </button>
+      )}
+    </>
+  );
+}
+
+function Last({ text }: { text: string }) {
+  return text === '' ? null : <p class="note">{text}</p>;
+}
+
+const known = new WeakMap<LogBlock, VNode>();
+
+/** The same element for the same block: then nothing below it is looked at again. */
+function drawn(block: LogBlock): VNode {
+  let node = known.get(block);
+  if (node === undefined) known.set(block, (node = draw(block)));
+  return node;
+}
+
+function draw({ fence, lines }: LogBlock): VNode {
+  return (
+    <div key={placeOf(fence, lines[0]!.offset)}>
+      {lines.map(({ offset, text }, at) => {
+        const place = placeOf(fence, offset);
+        return (
+          <div key={at} data-place={place}>
+            <a
+              href={addressOf(place)}
+              onClick={(event) => choose(event, place)}
+              tabIndex={-1}
+              aria-label="Address of this line"
+            />
+            <Spans line={linesOf(text.slice(0, LINE_SHOWN))[0] ?? []} />
+            {text.length > LINE_SHOWN ? ' …' : ''}
+            {'\n'}
+          </div>
+        );
+      })}
+    </div>
+  );
+}
+
+/** The line stays where it is, and the address names it. */
+function choose(event: MouseEvent, place: string): void {
+  if (!isPlain(event)) return;
+  event.preventDefault();
+  setQuery({ line: place });
+}
+
+function addressOf(place: string): string {
+  const url = new URL(location.href);
+  url.searchParams.set('line', place);
+  return url.search;
+}
+
+function lineAt(box: HTMLElement, place: string): HTMLElement | null {
+  return box.querySelector(`[data-place="${CSS.escape(place)}"]`);
+}
+
+function isSeen(box: HTMLElement, { offsetTop, offsetHeight }: HTMLElement): boolean {
+  const { scrollTop, clientHeight } = box;
+  return offsetTop >= scrollTop && offsetTop + offsetHeight <= scrollTop + clientHeight;
+}
+
+function firstSeen(box: HTMLElement): HTMLElement | undefined {
+  const { left, top } = box.getBoundingClientRect();
+  const found = document
+    .elementsFromPoint(left + box.clientWidth / 2, top + 12)
+    .map((element) => element.closest('[data-place]'))
+    .find((element) => element !== null);
+  return found as HTMLElement | undefined;
+}

@@ -1,0 +1,244 @@
+/**
+ * A part of what a module printed, in lines with their places: it grows at both ends, and lets go of what is far from where
+ * one reads, so that a log of any length takes the same room. Pure.
+ */
+import type { LogEventJson } from '../../io/http/views/events.ts';
+import { utf8Length } from '../../core/lib/json-text.ts';
+import { lastWritten } from '../../core/lib/seen-text.ts';
+
+export interface LogLine {
+  /** Of its first byte in what the execution printed. */
+  readonly offset: number;
+  readonly text: string;
+}
+
+/** Lines of one execution that are drawn together: as long as it is the same one, nothing has changed. */
+export interface LogBlock {
+  readonly fence: number;
+  readonly lines: readonly LogLine[];
+}
+
+export interface Execution {
+  readonly fence: number;
+  readonly attempt: number;
+  readonly node: string;
+  /** Why it failed, if that is known; '' otherwise. */
+  readonly code: string;
+  /** The rest of what it printed cannot be had. */
+  readonly lost?: 'node' | 'dropped' | 'silent';
+}
+
+const BLOCK_LINES = 200;
+/** What is kept: more than anybody reads at a time. */
+const LINES_MAX = 4000;
+const CHARACTERS_MAX = 4_000_000;
+/** A line that is longer, and has no end yet, is a progress bar: what was written over is let go. */
+const OPEN_LENGTH_MAX = 64 * 1024;
+
+export class LogWindow {
+  #blocks: LogBlock[] = [];
+  readonly #executions = new Map<number, Execution>();
+  #lines = 0;
+  #added = 0;
+  #characters = 0;
+  /** More of the last line may come. */
+  #isOpen = false;
+  /** Where the next byte is expected, as an id; '' while nothing has come. */
+  #next = '';
+
+  get blocks(): readonly LogBlock[] {
+    return this.#blocks;
+  }
+
+  /** Those of which something is known, in their order. */
+  get executions(): readonly Execution[] {
+    return [...this.#executions.values()].toSorted((a, b) => a.fence - b.fence);
+  }
+
+  /** Where the first line begins; '' when there is none. */
+  get start(): string {
+    const [first] = this.#blocks;
+    return first === undefined ? '' : placeOf(first.fence, first.lines[0]!.offset);
+  }
+
+  get next(): string {
+    return this.#next;
+  }
+
+  get lines(): number {
+    return this.#lines;
+  }
+
+  /** Lines that have come at the end, whether they are here still or not. */
+  get added(): number {
+    return this.#added;
+  }
+
+  get isFull(): boolean {
+    return this.#lines > LINES_MAX || this.#characters > CHARACTERS_MAX;
+  }
+
+  has(place: string): boolean {
+    return this.#blocks.some(({ fence, lines }) =>
+      lines.some(({ offset }) => placeOf(fence, offset) === place),
+    );
+  }
+
+  /** What comes next. @param linesMax no more is taken of it. */
+  take(event: LogEventJson, linesMax = Infinity): void {
+    if (event.type === 'execution' || event.type === 'lost') {
+      this.#isOpen = false;
+      this.#note(event);
+      this.#next ||= placeOf(event.fence, event.type === 'execution' ? (event.from ?? 0) : 0);
+    }
+    if (event.type !== 'output') return;
+    const { fence } = event;
+    const enough = this.#added + linesMax;
+    for (const part of partsOf(event)) {
+      if (this.#added >= enough && !this.#isOpen) {
+        this.#next = placeOf(fence, part.offset);
+        return;
+      }
+      const last = this.#blocks.at(-1);
+      const open = this.#isOpen && last?.fence === fence ? last.lines.at(-1) : undefined;
+      if (open === undefined) this.#add(fence, part);
+      else {
+        const text = open.text + part.text;
+        const kept = text.length > OPEN_LENGTH_MAX ? lastWritten(text) : text;
+        this.#blocks[this.#blocks.length - 1] = {
+          fence,
+          lines: [...last!.lines.slice(0, -1), { ...open, text: kept }],
+        };
+        this.#characters += kept.length - open.text.length;
+      }
+      this.#isOpen = !part.isEnded;
+    }
+    this.#next = placeOf(fence, event.next);
+  }
+
+  /** What stands before all that is here. @returns how many lines that were. */
+  takeBefore(events: readonly LogEventJson[]): number {
+    const earlier = new LogWindow();
+    for (const event of events) earlier.take(event);
+    for (const execution of earlier.executions)
+      if (!this.#executions.has(execution.fence)) this.#executions.set(execution.fence, execution);
+    this.#blocks = [...earlier.#blocks, ...this.#blocks];
+    this.#lines += earlier.#lines;
+    this.#characters += earlier.#characters;
+    this.#next ||= earlier.#next;
+    return earlier.#lines;
+  }
+
+  /** Lets go of what is too much at the beginning. @returns whether there was anything. */
+  dropFirst(): boolean {
+    return this.#drop(() => this.#blocks.shift()!);
+  }
+
+  /** The same at the end: what comes next begins there again. */
+  dropLast(): boolean {
+    const dropped = this.#drop(() => {
+      const block = this.#blocks.pop()!;
+      this.#next = placeOf(block.fence, block.lines[0]!.offset);
+      return block;
+    });
+    if (dropped) this.#isOpen = false;
+    return dropped;
+  }
+
+  #drop(take: () => LogBlock): boolean {
+    const before = this.#blocks.length;
+    while (this.isFull && this.#blocks.length > 1) {
+      const { lines } = take();
+      this.#lines -= lines.length;
+      for (const { text } of lines) this.#characters -= text.length;
+    }
+    return this.#blocks.length < before;
+  }
+
+  #note(event: Extract<LogEventJson, { type: 'execution' | 'lost' }>): void {
+    const { fence, attempt, node } = event;
+    const code = event.type === 'execution' ? (event.code ?? '') : '';
+    const known = { fence, attempt, node, code };
+    this.#executions.set(fence, event.type === 'lost' ? { ...known, lost: event.why } : known);
+  }
+
+  #add(fence: number, { offset, text }: LogLine): void {
+    const last = this.#blocks.at(-1);
+    const line = { offset, text };
+    if (last?.fence === fence && last.lines.length < BLOCK_LINES)
+      this.#blocks[this.#blocks.length - 1] = { fence, lines: [...last.lines, line] };
+    else this.#blocks.push({ fence, lines: [line] });
+    this.#lines++;
+    this.#added++;
+    this.#characters += text.length;
+  }
+}
+
+/** As the node names it. */
+export function placeOf(fence: number, offset: number): string {
+  return `${fence}.${offset}`;
+}
+
+interface Part extends LogLine {
+  readonly isEnded: boolean;
+}
+
+function partsOf(event: Extract<LogEventJson, { type: 'output' }>): Part[] {
+  const { offset, next, text, base64 = '' } = event;
+  const parts = text === undefined ? textsOf(bytesOf(base64)) : textsOf(text);
+  // A mark stands for what was cut out of the log: all of it is at the place of the cut.
+  const length = parts.reduce((sum, part) => sum + part.bytes, 0);
+  let at = offset;
+  return parts.map((part) => {
+    const own = { offset: at, text: part.text, isEnded: part.isEnded };
+    if (length === next - offset) at += part.bytes;
+    return own;
+  });
+}
+
+interface Piece {
+  readonly text: string;
+  readonly bytes: number;
+  readonly isEnded: boolean;
+}
+
+/** Bytes that are no text are shown as far as they are. */
+function textsOf(printed: string | Uint8Array): Piece[] {
+  const pieces: Piece[] = [];
+  for (let at = 0; at < printed.length;) {
+    const end = typeof printed === 'string' ? printed.indexOf('\n', at) : printed.indexOf(10, at);
+    const isEnded = end !== -1;
+    const to = isEnded ? end : printed.length;
+    const text =
+      typeof printed === 'string'
+        ? printed.slice(at, to)
+        : new TextDecoder().decode(printed.subarray(at, to));
+    const bytes = typeof printed === 'string' ? utf8Length(text) : to - at;
+    pieces.push({ text, bytes: bytes + (isEnded ? 1 : 0), isEnded });
+    at = to + 1;
+  }
+  return pieces;
+}
+
+function bytesOf(base64: string): Uint8Array {
+  return Uint8Array.from(atob(base64), (sign) => sign.codePointAt(0)!);
+}
+
+const ends = {
+  node: (node: string) => `${node} was lost, and with it the rest of what it printed`,
+  dropped: (node: string) => `It was stopped on ${node}, or handed back`,
+  silent: (node: string) => `${node} does not answer: the rest cannot be read now`,
+} as const;
+
+/** What happened between two executions, before the first one, or after the last. */
+export function between(before: Execution | undefined, after: Execution | undefined): string {
+  const end =
+    before?.lost !== undefined
+      ? ends[before.lost](before.node)
+      : before === undefined
+        ? ''
+        : `Attempt ${before.attempt} failed${before.code === '' ? '' : ` (${before.code})`}`;
+  if (after === undefined) return before?.lost === undefined ? '' : end;
+  if (end === '') return after.attempt > 1 ? `Attempt ${after.attempt}, on ${after.node}` : '';
+  return `${end}; again on ${after.node}`;
+}

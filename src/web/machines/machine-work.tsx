@@ -1,0 +1,58 @@
+/** What runs on a machine: a square for each module and each free slot, then the modules by name. */
+import { useAnswer } from '../api/use-query.ts';
+import { now } from '../api/cluster.ts';
+import type { Machine } from './machine-head.tsx';
+import { Link } from '../ui/components.tsx';
+import { ago, amount, grouped } from '../ui/format.ts';
+
+const MODULES_SHOWN = 8;
+const SQUARES_SHOWN = 96;
+
+/** @param chosen short id of the run whose modules stand out; '' = none does. */
+export function MachineWork({
+  node: { nodeId, capabilities, slotsUsed },
+  everyMs,
+  chosen,
+}: {
+  node: Machine;
+  everyMs: number;
+  chosen: string;
+}) {
+  const work = useAnswer('work', [nodeId], everyMs);
+  if (work === undefined) return null;
+  const isLit = ({ shortId }: { shortId: string }): boolean => shortId === chosen;
+  // The sort is stable: what has run for longest stays first.
+  const modules = work.modules.toSorted((a, b) => Number(isLit(b)) - Number(isLit(a)));
+  const lit = modules.filter(isLit).length;
+  const free = Math.max(0, Math.floor(capabilities.slots - slotsUsed));
+  const squares = [
+    ...modules.map((one) => (isLit(one) ? 'lit' : 'taken')),
+    ...Array(free).fill(''),
+  ];
+  return (
+    <div class={chosen === '' ? 'work' : 'work choosing'}>
+      <div class="slots" aria-hidden="true">
+        {squares.slice(0, SQUARES_SHOWN).map((look, at) => (
+          <i key={at} class={look} />
+        ))}
+      </div>
+      {chosen === '' || lit === 0 ? null : (
+        <p class="lit">{amount(lit, 'module')} of the run that you chose</p>
+      )}
+      {work.count === 0 ? <p class="soft">Nothing runs here.</p> : null}
+      <ul aria-label="What runs here" hidden={work.count === 0}>
+        {modules.slice(0, MODULES_SHOWN).map((one) => (
+          <li key={`${one.runId} ${one.module}`} class={isLit(one) ? 'lit' : ''}>
+            <Link to={`/runs/${one.shortId}?module=${encodeURIComponent(one.module)}`}>
+              {one.run} / {one.title ?? one.module}
+            </Link>{' '}
+            <span class="soft">begun {ago(one.startedAt, now.value)}</span>
+          </li>
+        ))}
+        {work.count > MODULES_SHOWN ? (
+          <li class="soft">and {grouped(work.count - MODULES_SHOWN)} more</li>
+        ) : null}
+      </ul>
+    </div>
+  );
+}

@@ -1,0 +1,209 @@
+/** The machines: what sits on each, what is wrong with it, and what its loss would mean. */
+import { useSignal } from '@preact/signals';
+import { useEffect } from 'preact/hooks';
+import type { NodeLossJson } from '../../io/http/views/cluster.ts';
+import { AddMachine } from './add-machine.tsx';
+import { get } from '../api/api.ts';
+import { nodes, runs, status } from '../api/cluster.ts';
+import { isHere, MachineHead, type Machine } from './machine-head.tsx';
+import { MachineUse } from './machine-use.tsx';
+import { MachineWork } from './machine-work.tsx';
+import { Link } from '../ui/components.tsx';
+import { query, setQuery } from '../route.ts';
+import { duration } from '../ui/format.ts';
+import { write } from '../api/writes.tsx';
+
+/** Each machine is asked about so often; many of them less often, so that it stays at ten requests a second. */
+const LOOK_MS = 2000;
+const LOOK_MS_EACH = 100;
+
+export function Machines() {
+  const isAdding = query('add') !== '';
+  const known = nodes.value;
+  const named = query('machine');
+  useEffect(
+    () => document.getElementById(`machine-${named}`)?.scrollIntoView({ block: 'center' }),
+    [named],
+  );
+  return (
+    <main>
+      <div class="row">
+        <h1>Machines</h1>
+        <button
+          type="button"
+          aria-expanded={isAdding}
+          onClick={() => setQuery({ add: isAdding ? '' : 'yes' })}
+        >
+          Add a machine
+        </button>
+        <ChooseRun />
+      </div>
+      <Safety />
+      <Apart />
+      {isAdding ? <AddMachine /> : null}
+      <ul class="machines large">
+        {known.map((node) => (
+          <li
+            key={node.nodeId}
+            id={`machine-${node.name}`}
+            class={`${isHere(node) ? '' : 'gone'} ${node.name === named ? 'chosen' : ''}`}
+          >
+            <MachineHead node={node} />
+            {isHere(node) ? (
+              <Details node={node} everyMs={Math.max(LOOK_MS, LOOK_MS_EACH * known.length)} />
+            ) : null}
+          </li>
+        ))}
+      </ul>
+    </main>
+  );
+}
+
+/** What may be lost now, and how to have more. */
+function Safety() {
+  const { advice = '', safer = '' } = status.value ?? {};
+  return (
+    <p class="soft">
+      {[advice, safer]
+        .filter((text) => text !== '')
+        .map((text) => `${text[0]!.toUpperCase()}${text.slice(1)}.`)
+        .join(' ')}
+    </p>
+  );
+}
+
+/** Machines out of reach that may go on with runs that are here, too: only a person knows whether they are gone. */
+function Apart() {
+  const fault = useSignal('');
+  const { apart } = status.value ?? {};
+  if (apart === undefined) return null;
+  const say = async (path: string): Promise<void> => {
+    try {
+      await write(path);
+      fault.value = '';
+    } catch (error) {
+      fault.value = error instanceof Error ? error.message : String(error);
+    }
+  };
+  const names = apart.nodes.map(({ name }) => name).join(', ');
+  return (
+    <section class="warning" aria-label="Out of reach">
+      <p>
+        {apart.yields
+          ? `Runs are left to ${names}, out of reach, where they may go on.`
+          : `${names}, out of reach, may still execute what only one machine may.`}
+      </p>
+      <div class="row">
+        {apart.yields ? (
+          <button type="button" onClick={() => void say('cluster:recover')}>
+            They are gone for good: go on with all runs
+          </button>
+        ) : (
+          apart.nodes.map(({ nodeId, name }) => (
+            <button
+              key={nodeId}
+              type="button"
+              onClick={() => void say(`nodes/${encodeURIComponent(nodeId)}:vouch`)}
+            >
+              I have seen that {name} is off
+            </button>
+          ))
+        )}
+      </div>
+      {fault.value === '' ? null : (
+        <p role="alert" class="reason">
+          {fault.value}
+        </p>
+      )}
+    </section>
+  );
+}
+
+/** Where are the modules of this run? */
+function ChooseRun() {
+  const chosen = query('run');
+  const live = (runs.value ?? []).filter(({ finishedAt }) => finishedAt === null);
+  if (live.length === 0 && chosen === '') return null;
+  return (
+    <label>
+      Light up{' '}
+      <select
+        value={chosen}
+        onChange={(event) => setQuery({ run: event.currentTarget.value }, true)}
+      >
+        <option value="">no run</option>
+        {live.some(({ shortId }) => shortId === chosen) || chosen === '' ? null : (
+          <option value={chosen}>{chosen}, which has ended</option>
+        )}
+        {live.map(({ shortId, name }) => (
+          <option key={shortId} value={shortId}>
+            {name} {shortId}
+          </option>
+        ))}
+      </select>
+    </label>
+  );
+}
+
+function Details({ node, everyMs }: { node: Machine; everyMs: number }) {
+  const { nodeId, name, state, troubles = [] } = node;
+  const fault = useSignal('');
+  const drain = async (): Promise<void> => {
+    try {
+      await write(`nodes/${nodeId}:${state === 'draining' ? 'undrain' : 'drain'}`);
+      fault.value = '';
+    } catch (error) {
+      fault.value = error instanceof Error ? error.message : String(error);
+    }
+  };
+  return (
+    <div class="details">
+      <MachineUse node={node} everyMs={everyMs} />
+      {troubles.map(({ code, text, forMs }) => (
+        <p key={code} class="warning">
+          ! {text} <span class="soft">for {duration(forMs)}</span>
+        </p>
+      ))}
+      <MachineWork node={node} everyMs={everyMs} chosen={query('run')} />
+      <div class="row">
+        <button type="button" onClick={() => void drain()}>
+          {state === 'draining' ? 'Give it work again' : 'Give it no new work'}
+        </button>
+      </div>
+      {fault.value === '' ? null : (
+        <p role="alert" class="reason">
+          {fault.value}
+        </p>
+      )}
+      <Loss nodeId={nodeId} name={name} />
+    </div>
+  );
+}
+
+/** Worked out when somebody asks: it is a look at every module. */
+function Loss({ nodeId, name }: { nodeId: string; name: string }) {
+  const loss = useSignal<NodeLossJson | string | undefined>(undefined);
+  const look = async (isOpen: boolean): Promise<void> => {
+    loss.value = undefined;
+    if (!isOpen) return;
+    loss.value = await get('loss', nodeId).catch((error: unknown) =>
+      error instanceof Error ? error.message : String(error),
+    );
+  };
+  const found = loss.value;
+  return (
+    <details onToggle={(event) => void look(event.currentTarget.open)}>
+      <summary>If {name} died now</summary>
+      {found === undefined ? <p class="soft">Looking …</p> : null}
+      {typeof found === 'string' ? <p class="reason">{found}</p> : null}
+      {typeof found === 'object' ? (
+        <ul class="loss">
+          {found.summary.map((line) => (
+            <li key={line}>{line}</li>
+          ))}
+        </ul>
+      ) : null}
+      <Link to={`/simulator?kill=${nodeId}`}>Play it through</Link>
+    </details>
+  );
+}

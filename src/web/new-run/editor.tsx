@@ -1,0 +1,94 @@
+/** The text of a pipeline, with what is wrong at its line. */
+import { useRef } from 'preact/hooks';
+import type { PipelineProblemJson } from '../../io/http/views/pipelines.ts';
+import { Worded } from '../ui/components.tsx';
+
+const LINES_MIN = 8;
+const LINES_MAX = 24;
+
+export function Editor({
+  text,
+  problems,
+  changed,
+}: {
+  text: string;
+  problems: readonly PipelineProblemJson[];
+  changed: (text: string) => void;
+}) {
+  const area = useRef<HTMLTextAreaElement>(null);
+  const numbers = useRef<HTMLPreElement>(null);
+  const lines = text.split('\n');
+  const wrong = new Set(problems.map(({ line }) => line));
+  const height = Math.min(LINES_MAX, Math.max(LINES_MIN, lines.length + 1));
+  const show = ({ line, column }: PipelineProblemJson): void => {
+    const start = lines.slice(0, line - 1).reduce((sum, each) => sum + each.length + 1, 0);
+    const at = start + column - 1;
+    area.current?.focus();
+    area.current?.setSelectionRange(at, start + (lines[line - 1]?.length ?? 0));
+  };
+  return (
+    <>
+      <div class="editor">
+        <pre ref={numbers} aria-hidden="true">
+          {lines.map((_line, at) => `${wrong.has(at + 1) ? '✗ ' : ''}${at + 1}`).join('\n')}
+        </pre>
+        <textarea
+          ref={area}
+          aria-label="Pipeline"
+          aria-invalid={problems.length > 0}
+          rows={height}
+          wrap="off"
+          spellcheck={false}
+          autocapitalize="off"
+          placeholder={'modules:\n  hello:\n    run: echo hello'}
+          value={text}
+          onInput={(event) => changed(event.currentTarget.value)}
+          onScroll={(event) => {
+            if (numbers.current !== null) numbers.current.scrollTop = event.currentTarget.scrollTop;
+          }}
+        />
+      </div>
+      {problems.length === 0 ? null : (
+        <ol class="problems" aria-label="What is wrong">
+          {problems.map((problem) => (
+            <li key={`${problem.line} ${problem.column} ${problem.message}`}>
+              <Problem problem={problem} line={lines[problem.line - 1]} show={show} />
+            </li>
+          ))}
+        </ol>
+      )}
+    </>
+  );
+}
+
+function Problem({
+  problem,
+  line,
+  show,
+}: {
+  problem: PipelineProblemJson;
+  line: string | undefined;
+  show: (problem: PipelineProblemJson) => void;
+}) {
+  const { line: number, column, message, found, allowed, hint } = problem;
+  return (
+    <>
+      {number === 0 ? null : (
+        <button type="button" class="link" onClick={() => show(problem)}>
+          Line {number}, column {column}
+        </button>
+      )}{' '}
+      <span class="reason">
+        <Worded text={message} />
+      </span>
+      {line === undefined || line.trim() === '' ? null : <pre>{line.trim()}</pre>}
+      {[hint, found && `Found: ${found}`, allowed && `Allowed: ${allowed}`]
+        .filter((more) => more !== '')
+        .map((more) => (
+          <p key={more} class="soft">
+            <Worded text={more} />
+          </p>
+        ))}
+    </>
+  );
+}

@@ -1,0 +1,143 @@
+/** A parameter of a pipeline as a field of a form. */
+import type { PipelineParamJson } from '../../io/http/views/pipelines.ts';
+import { chooseFiles, refused, setValue, values } from './new-run-model.ts';
+import { Worded } from '../ui/components.tsx';
+import type { SentFiles } from './sent-files.ts';
+import { amount, bytes } from '../ui/format.ts';
+
+export function ParamField({ param }: { param: PipelineParamJson }) {
+  const { name, description, required, type, default: usual } = param;
+  const problem = refused.value.get(name);
+  const about = `about-${name}`;
+  const isFiles = type === 'file' || type === 'files';
+  return (
+    <div class={`field ${type}`}>
+      <label for={`param-${name}`}>
+        {name}
+        {required ? <span class="soft"> (needed)</span> : null}
+      </label>
+      <Control param={param} about={about} />
+      <p id={about} class="soft">
+        {[description, boundsOf(param), isFiles && usual !== null ? `Usually ${usual}` : '']
+          .filter((part) => part !== '')
+          .join(' · ')}
+      </p>
+      {problem === undefined ? null : (
+        <p class="reason" role="alert">
+          <Worded text={problem.message} />
+        </p>
+      )}
+    </div>
+  );
+}
+
+function boundsOf({ min, max }: PipelineParamJson): string {
+  if (min !== null && max !== null) return `${min} to ${max}`;
+  if (min !== null) return `at least ${min}`;
+  return max === null ? '' : `at most ${max}`;
+}
+
+function Control({ param, about }: { param: PipelineParamJson; about: string }) {
+  const { name, type, min, max, required, default: usual, enum: choices } = param;
+  const touched = values.value[name];
+  const value = typeof touched === 'object' ? '' : (touched ?? usual ?? '');
+  const common = { id: `param-${name}`, 'aria-describedby': about, required };
+  if (type === 'file' || type === 'files') return <FileControl param={param} common={common} />;
+  if (type === 'boolean')
+    return (
+      <input
+        {...common}
+        required={false}
+        type="checkbox"
+        role="switch"
+        checked={value === true}
+        onChange={(event) => setValue(name, event.currentTarget.checked)}
+      />
+    );
+  if (choices.length > 0)
+    return (
+      <select
+        {...common}
+        value={String(value)}
+        onChange={(event) => setValue(name, event.currentTarget.value)}
+      >
+        {usual === null ? <option value="">{required ? 'Choose one' : 'None'}</option> : null}
+        {choices.map((choice) => (
+          <option key={String(choice)} value={String(choice)}>
+            {String(choice)}
+          </option>
+        ))}
+      </select>
+    );
+  const given = {
+    value: String(value),
+    onInput: ({ currentTarget }: { currentTarget: HTMLInputElement }) =>
+      setValue(name, currentTarget.value),
+  };
+  return type === 'string' ? (
+    <input {...common} {...given} type="text" />
+  ) : (
+    <input
+      {...common}
+      {...given}
+      type="number"
+      step={type === 'integer' ? 1 : 'any'}
+      min={min ?? undefined}
+      max={max ?? undefined}
+    />
+  );
+}
+
+function FileControl({
+  param,
+  common,
+}: {
+  param: PipelineParamJson;
+  common: { readonly id: string; readonly 'aria-describedby': string };
+}) {
+  const value = values.value[param.name];
+  const choose = (input: HTMLInputElement): void =>
+    chooseFiles(param, Array.from(input.files ?? []));
+  return (
+    <>
+      <input
+        {...common}
+        type="file"
+        multiple={param.type === 'files'}
+        onChange={(event) => choose(event.currentTarget)}
+      />
+      {param.type === 'files' ? (
+        <label class="soft">
+          or a whole folder{' '}
+          <input
+            type="file"
+            ref={(input) => input?.setAttribute('webkitdirectory', '')}
+            onChange={(event) => choose(event.currentTarget)}
+          />
+        </label>
+      ) : null}
+      {typeof value === 'object' ? <Progress name={param.name} files={value} /> : null}
+    </>
+  );
+}
+
+function Progress({ name, files }: { name: string; files: SentFiles }) {
+  const { names, sent, bytes: total, value, fault } = files;
+  const what = names.length === 1 ? names[0] : amount(names.length, 'file');
+  if (fault !== '')
+    return (
+      <p class="reason" role="alert">
+        ✗ {what}: {fault}
+      </p>
+    );
+  return value === undefined ? (
+    <p>
+      <progress aria-label={`Sending ${name}`} value={sent} max={Math.max(1, total)} />{' '}
+      {bytes(sent)} of {bytes(total)}
+    </p>
+  ) : (
+    <p>
+      <span aria-hidden="true">✓</span> {what} is here, {bytes(total)}
+    </p>
+  );
+}

@@ -1,0 +1,86 @@
+/** What would become of a run that is not started yet. */
+import type { PipelineCheckJson } from '../../io/http/views/pipelines.ts';
+import { runs } from '../api/cluster.ts';
+import { amount, bytes, duration, grouped, termsText } from '../ui/format.ts';
+
+/** What would keep it waiting is said before it waits. */
+export function Ahead({ known }: { known: PipelineCheckJson }) {
+  const { modules, steps, unplaced, assumedTools } = known;
+  const byWave = Map.groupBy(steps, ({ wave }) => wave);
+  return (
+    <section aria-labelledby="ahead">
+      <h2 id="ahead">
+        {known.name}: {amount(modules, 'step')}
+      </h2>
+      {unplaced.map((group) => (
+        <p key={group.text} class="warning">
+          <span aria-hidden="true">!</span> {namesOf(group.modules, group.count)}: {group.text}. It
+          would wait.
+        </p>
+      ))}
+      <Group known={known} />
+      {assumedTools.length === 0 ? null : (
+        <p class="soft">The machines look for {assumedTools.join(', ')} when the run starts.</p>
+      )}
+      <ol class="waves">
+        {Array.from(byWave, ([wave, members]) => (
+          <li key={wave}>
+            {members.map((step) => (
+              <Step key={step.name} step={step} />
+            ))}
+          </li>
+        ))}
+      </ol>
+      {modules > steps.length ? (
+        <p class="soft">and {amount(modules - steps.length, 'more step')}</p>
+      ) : null}
+      <Last name={known.name} />
+    </section>
+  );
+}
+
+function Step({ step }: { step: PipelineCheckJson['steps'][number] }) {
+  const { name, description = '', items, node, bytesToMove = 0, skipped = false } = step;
+  const notes = [
+    items === undefined ? '' : items === null ? 'for each item' : `× ${grouped(items)}`,
+    skipped ? 'skipped' : node === undefined ? '' : `on ${node}`,
+    bytesToMove === 0 ? '' : `${bytes(bytesToMove)} to move`,
+    termsText(step),
+  ].filter((text) => text !== '');
+  return (
+    <span class="ahead" title={description}>
+      <span class="badge">{name}</span> <span class="soft">{notes.join(' · ')}</span>
+    </span>
+  );
+}
+
+/** What it would do to a run of its group, or that to it. */
+function Group({ known: { concurrency } }: { known: PipelineCheckJson }) {
+  if (concurrency === undefined) return null;
+  const { group, cancelInProgress } = concurrency;
+  const other = runs.value?.findLast(
+    (run) =>
+      run.finishedAt === null && run.concurrency?.group.toLowerCase() === group.toLowerCase(),
+  );
+  return other === undefined ? (
+    <p class="soft">One run of group {group} at a time; none is under way.</p>
+  ) : (
+    <p class="warning">
+      <span aria-hidden="true">!</span> It would {cancelInProgress ? 'cancel' : 'wait for'}{' '}
+      {other.name} <code>{other.shortId}</code> of group {group}.
+    </p>
+  );
+}
+
+function Last({ name }: { name: string }) {
+  const last = runs.value?.find((run) => run.name === name && run.phase === 'succeeded');
+  if (last === undefined) return null;
+  const ms =
+    Date.parse(last.finishedAt ?? '') - Date.parse(last.startedAt ?? last.submittedAt ?? '');
+  return <p class="soft">The last one that succeeded took {duration(ms)}.</p>;
+}
+
+function namesOf(names: readonly string[], count: number): string {
+  const shown = names.slice(0, 3);
+  return `${shown.join(', ')}${count > shown.length ? ` and ${count - shown.length} more` : ''}`;
+}

@@ -1,3 +1,0 @@
-/** What the first view shows a moment later, so that it is there at once. */
-export { MachineLanes } from './machine-lanes.tsx';
-export { Needs } from './needs.tsx';

@@ -1,0 +1,153 @@
+/** What somebody has to do something about, each with what helps. */
+import { signal } from '@preact/signals';
+import type { ComponentChildren } from 'preact';
+import type { RunSummaryJson } from '../../io/http/views/runs.ts';
+import { useAnswer } from '../api/use-query.ts';
+import { nodes, now, runs, status } from '../api/cluster.ts';
+import { isHere } from '../machines/machine-head.tsx';
+import { Link } from '../ui/components.tsx';
+import { go } from '../route.ts';
+import { amount, bytes, duration, grouped } from '../ui/format.ts';
+import { write } from '../api/writes.tsx';
+
+const WAITS_EVERY_MS = 5000;
+const FAILED_SHOWN_MS = 3_600_000;
+const FAILED_SHOWN = 5;
+/** Of the disk; below it work may fail soon. */
+const DISK_FREE_MIN = 0.05;
+
+const refused = signal('');
+
+async function act(path: string, body?: unknown): Promise<void> {
+  refused.value = '';
+  try {
+    const answer = (await write(path, body)) as { readonly runId?: string };
+    if (path.endsWith(':rerun')) go(`/runs/${answer.runId}`);
+  } catch (error) {
+    refused.value = error instanceof Error ? error.message : String(error);
+  }
+}
+
+function Remedy({ path, body, children }: { path: string; body?: unknown; children: string }) {
+  return (
+    <button type="button" onClick={() => void act(path, body)}>
+      {children}
+    </button>
+  );
+}
+
+export function Needs() {
+  const waits = useAnswer('waits', [], WAITS_EVERY_MS);
+  const list: ComponentChildren[] = [
+    ...queueNeeds(),
+    ...voterNeeds(),
+    ...troubles(),
+    ...fullDisks(),
+    ...(waits?.groups ?? [])
+      .filter(({ stuck }) => stuck === true)
+      .map(({ summary, count, runs: held }) => (
+        <li key={summary}>
+          {amount(count, 'module')} of{' '}
+          <Link to={`/runs/${held[0]!.shortId}?module=${encodeURIComponent(held[0]!.modules[0]!)}`}>
+            {held[0]!.name} <code>{held[0]!.shortId}</code>
+          </Link>{' '}
+          cannot run anywhere: {summary}{' '}
+          <Link to="/machines?add=yes" class="button">
+            Add a machine
+          </Link>
+        </li>
+      )),
+    ...failures(runs.value ?? []),
+  ];
+  if (list.length === 0) return null;
+  return (
+    <section class="needs" aria-labelledby="needs">
+      <h2 id="needs">Needs you</h2>
+      <ul>{list}</ul>
+      {refused.value === '' ? null : (
+        <p role="alert" class="reason">
+          {refused.value}
+        </p>
+      )}
+    </section>
+  );
+}
+
+function queueNeeds(): ComponentChildren[] {
+  const paused = status.value?.queuePaused;
+  if (paused === null || paused === undefined) return [];
+  return [
+    <li key="queue">
+      The queue is paused{paused.reason === '' ? '' : `: ${paused.reason}`}. Nothing new begins.{' '}
+      <Remedy path="queue:resume">Go on</Remedy>
+    </li>,
+  ];
+}
+
+function voterNeeds(): ComponentChildren[] {
+  const missing = (status.value?.voters ?? []).filter(({ alive }) => !alive);
+  return missing.map(({ nodeId, name }) => (
+    <li key={nodeId}>
+      <strong>{name}</strong> votes and does not answer: start it again, or let another machine take
+      its place{' '}
+      <Link to="/machines?add=yes" class="button">
+        Add a machine
+      </Link>
+    </li>
+  ));
+}
+
+function troubles(): ComponentChildren[] {
+  return (status.value?.troubles ?? []).map(({ nodeId, name, code, text, forMs }) => (
+    <li key={`${nodeId} ${code}`}>
+      <strong>{name}</strong>: {text} <span class="soft">for {duration(forMs)}</span>{' '}
+      <Remedy path={`nodes/${nodeId}:drain`}>Give it no new work</Remedy>
+    </li>
+  ));
+}
+
+function fullDisks(): ComponentChildren[] {
+  return nodes.value
+    .filter(
+      (node) =>
+        isHere(node) &&
+        node.diskFree !== undefined &&
+        node.diskTotal !== undefined &&
+        node.diskFree < DISK_FREE_MIN * node.diskTotal,
+    )
+    .map(({ nodeId, name, diskFree = 0, self }) => (
+      <li key={`disk ${nodeId}`}>
+        The disk of <strong>{name}</strong> is nearly full: {bytes(diskFree)} are free{' '}
+        {self ? (
+          <Remedy path="blobs:gc" body={{}}>
+            Remove what no run needs
+          </Remedy>
+        ) : (
+          <Remedy path={`nodes/${nodeId}:drain`}>Give it no new work</Remedy>
+        )}
+      </li>
+    ));
+}
+
+function failures(known: readonly RunSummaryJson[]): ComponentChildren[] {
+  const again = new Set(known.map(({ rerunOf }) => rerunOf));
+  return known
+    .filter(
+      ({ runId, phase, finishedAt }) =>
+        phase === 'failed' &&
+        !again.has(runId) &&
+        now.value - Date.parse(finishedAt ?? '') < FAILED_SHOWN_MS,
+    )
+    .slice(0, FAILED_SHOWN)
+    .map(({ runId, shortId, name, modules }) => (
+      <li key={runId}>
+        <Link to={`/runs/${shortId}`}>
+          {name} <code>{shortId}</code>
+        </Link>{' '}
+        failed: {amount(modules.failed, 'module')} of {grouped(modules.total)}{' '}
+        <Remedy path={`runs/${runId}:rerun`} body={{ failedOnly: true }}>
+          Run what failed again
+        </Remedy>
+      </li>
+    ));
+}

@@ -1,0 +1,62 @@
+/** For whoever has just started a node: what it has, and three ways on. */
+import { signal } from '@preact/signals';
+import { nodes } from '../api/cluster.ts';
+import { example } from '../new-run/example.ts';
+import { Link } from '../ui/components.tsx';
+import { Submitter } from '../api/submit.ts';
+import { amount } from '../ui/format.ts';
+
+const fault = signal('');
+/** One example, however often it is clicked. */
+const submitter = new Submitter();
+
+async function runExample(): Promise<void> {
+  fault.value = '';
+  try {
+    await submitter.submit({ pipeline: example });
+  } catch (error) {
+    fault.value = error instanceof Error ? error.message : String(error);
+  }
+}
+
+export function Welcome() {
+  const { slots = 0, tools = {} } = nodes.value.find((node) => node.self)?.capabilities ?? {};
+  const found = Object.entries(tools)
+    // Those with a colon are Skein's own.
+    .filter(([name]) => !name.includes(':'))
+    .map(([name, version]) => `${name} ${version}`.trim());
+  return (
+    <div class="welcome">
+      <p>
+        Nothing has run yet. This machine is ready: {[amount(slots, 'slot'), ...found].join(', ')}.
+      </p>
+      <ul class="ways">
+        <li>
+          <button type="button" class="main" onClick={() => void runExample()}>
+            Run an example
+          </button>
+          <span class="soft">Five small steps that greet you</span>
+        </li>
+        <li>
+          <Link to="/new" class="button">
+            New run
+          </Link>
+          <span class="soft">
+            Drop a pipeline, or type <code>skein run FILE</code>
+          </span>
+        </li>
+        <li>
+          <Link to="/machines?add=yes" class="button">
+            Add a machine
+          </Link>
+          <span class="soft">It works with this one</span>
+        </li>
+      </ul>
+      {fault.value === '' ? null : (
+        <p role="alert" class="reason">
+          {fault.value}
+        </p>
+      )}
+    </div>
+  );
+}

@@ -1,0 +1,59 @@
+/** Every module of a run at once, a square each. */
+import { useMemo } from 'preact/hooks';
+import { paints, type Canvas } from '../ui/canvas.ts';
+import { Picture } from './picture.tsx';
+import { stateOf, states, type RunModel } from './run-model.ts';
+import { Squares } from './squares.ts';
+
+/** What the filters leave out. */
+const FADED = 0.15;
+
+export function AllView({
+  model,
+  positions,
+  chosen,
+}: {
+  model: RunModel;
+  positions: readonly number[];
+  chosen: string;
+}) {
+  const all = useMemo(() => model.matching({ text: '', state: '' }), [model.names]);
+  const isFitting = useMemo(() => {
+    const fits = new Uint8Array(model.names.length);
+    for (const position of positions) fits[position] = 1;
+    return fits;
+  }, [positions]);
+  const make = useMemo(() => {
+    let made: { readonly width: number; readonly squares: Squares } | undefined;
+    return (width: number): Squares => {
+      if (made?.width !== width) made = { width, squares: new Squares(all, width) };
+      return made.squares;
+    };
+  }, [all]);
+  const paint = (squares: Squares, { draw, colour }: Canvas): void => {
+    const boxes = squares.boxesBy(
+      (module) => 2 * states.indexOf(stateOf(model.phases[module]!)) + isFitting[module]!,
+    );
+    for (const state of states.toReversed()) {
+      // Small squares touch each other, and failures reach over their neighbours, so that nobody has to look for them.
+      const beyond = state === 'failed' && squares.isTight ? 1 : 0;
+      const more = squares.isTight ? 2 * beyond : -1;
+      const [name, strength] = paints[state];
+      draw.fillStyle = colour(name);
+      for (const fits of [0, 1]) {
+        draw.globalAlpha = fits === 1 ? strength : strength * FADED;
+        for (const { x, y, width, height } of boxes.get(2 * states.indexOf(state) + fits) ?? [])
+          draw.fillRect(x - beyond, y - beyond, width + more, height + more);
+      }
+    }
+  };
+  return (
+    <Picture
+      label="All modules, a square each"
+      model={model}
+      chosen={chosen}
+      make={make}
+      paint={paint}
+    />
+  );
+}

@@ -1,0 +1,237 @@
+/** What a run waited for, from its end back to its start, and what would make it shorter. */
+import { isEarlier, moduleOf, type Times } from './executions.ts';
+import type { RunModel } from './run-model.ts';
+import { groupName } from './steps.ts';
+import { grouped } from '../ui/format.ts';
+
+/** Below this share a step is not worth a word of advice. */
+const SHARE_MIN = 0.1;
+/** On average so many modules at once are one: starts and ends never fit to the millisecond. */
+const ALONE_MAX = 1.3;
+/** Who waits while others of the run go on being started waits for a turn: a start in each so many parts of the time. */
+const TURNS = 8;
+
+/**
+ * Executions, the first one first: each began after the one before it, which ended last of all that it waited for. That is what
+ * its module needs, or an earlier execution of the module itself.
+ */
+export function longestPath(model: RunModel, { from, to, order }: Times): number[] {
+  const { needs, itemOf } = model;
+  const lastItem = new Map<number, number>();
+  const earlier = new Map<number, number[]>();
+  let last = -1;
+  for (const execution of order) {
+    if (isEarlier(model, execution)) {
+      const module = moduleOf(model, execution);
+      earlier.set(module, [...(earlier.get(module) ?? []), execution]);
+      continue;
+    }
+    if (last === -1 || to[execution]! >= to[last]!) last = execution;
+    const of = itemOf[execution]!;
+    const known = lastItem.get(of);
+    if (of !== -1 && (known === undefined || to[execution]! > to[known]!))
+      lastItem.set(of, execution);
+  }
+  /** Of what it needs, what ended last; through modules that were not executed themselves. */
+  const before = (execution: number): number => {
+    const module = moduleOf(model, execution);
+    let found = -1;
+    for (const one of earlier.get(module) ?? [])
+      if (
+        one !== execution &&
+        to[one]! <= from[execution]! &&
+        (found === -1 || to[one]! > to[found]!)
+      )
+        found = one;
+    if (found !== -1) return found;
+    const seen = new Set<number>();
+    const rest = [itemOf[module] === -1 ? module : itemOf[module]!];
+    for (let next = rest.pop(); next !== undefined; next = rest.pop())
+      for (const need of needs[next]!) {
+        if (seen.has(need)) continue;
+        seen.add(need);
+        const ended = lastItem.get(need) ?? need;
+        if (from[ended] === 0) rest.push(need);
+        else if (found === -1 || to[ended]! > to[found]!) found = ended;
+      }
+    return found;
+  };
+  const path: number[] = [];
+  for (; last !== -1; last = before(last)) path.push(last);
+  return path.toReversed();
+}
+
+export interface Advice {
+  /** `71 % of the time went into ` */
+  readonly text: string;
+  /** A module, or what several are called together; '' = none. */
+  readonly name: string;
+  readonly rest: string;
+}
+
+/** Where the time of the longest path went. */
+interface Spent {
+  waitedMs: number;
+  fetchedMs: number;
+  /** In executions that did not count. */
+  againMs: number;
+  /** What is called the same, together. */
+  readonly groups: Map<string, { readonly executions: number[]; ms: number }>;
+  /** What was executed again most. */
+  readonly again: Map<string, number>;
+  readonly waits: (readonly [from: number, to: number])[];
+}
+
+function spentOn(model: RunModel, times: Times, path: readonly number[]): Spent {
+  const { from, fetched, to, begin } = times;
+  const spent: Spent = {
+    waitedMs: 0,
+    fetchedMs: 0,
+    againMs: 0,
+    groups: new Map(),
+    again: new Map(),
+    waits: [],
+  };
+  let reached = begin;
+  for (const execution of path) {
+    const start = from[execution]!;
+    if (start > reached) {
+      spent.waits.push([reached, start]);
+      spent.waitedMs += start - reached;
+    }
+    spent.fetchedMs += Math.max(0, fetched[execution]! - Math.max(reached, start));
+    const ms = Math.max(0, to[execution]! - Math.max(reached, fetched[execution]!));
+    reached = Math.max(reached, to[execution]!);
+    const name = groupName(model.names[moduleOf(model, execution)]!);
+    if (isEarlier(model, execution)) {
+      spent.againMs += ms;
+      spent.again.set(name, (spent.again.get(name) ?? 0) + ms);
+      continue;
+    }
+    const group = spent.groups.get(name) ?? { executions: [], ms: 0 };
+    spent.groups.set(name, group);
+    group.executions.push(execution);
+    group.ms += ms;
+  }
+  return spent;
+}
+
+/** What took most of the time on the longest path. @returns undefined while nothing stands out. */
+export function advice(model: RunModel, times: Times, path: readonly number[]): Advice | undefined {
+  const { from, to, begin, end } = times;
+  const { waitedMs, fetchedMs, againMs, groups, again, waits } = spentOn(model, times, path);
+  const [most] = [...groups].toSorted(([, a], [, b]) => b.ms - a.ms);
+  if (most === undefined || end <= begin) return undefined;
+  const [name, { executions, ms }] = most;
+  const load = new Load(times);
+  const share = (part: number): string =>
+    `${Math.round((100 * part) / (end - begin))} % of the time`;
+  const largest = Math.max(waitedMs, fetchedMs, againMs, ms);
+  if (largest < SHARE_MIN * (end - begin)) return undefined;
+  if (largest === fetchedMs)
+    return {
+      text: `${share(fetchedMs)} went into fetching files`,
+      name: '',
+      rest: ': smaller ones, or a quicker network, would make the run shorter.',
+    };
+  if (largest === againMs)
+    return {
+      text: `${share(againMs)} went into executions of `,
+      name: [...again].toSorted(([, a], [, b]) => b - a)[0]![0],
+      rest: ' that had to be repeated.',
+    };
+  if (largest === waitedMs)
+    return {
+      text: `${share(waitedMs)} was spent waiting`,
+      name: '',
+      rest:
+        load.queuedMs(waits) > waitedMs / 2
+          ? ' for a free slot: more slots would make the run shorter.'
+          : ': other runs, a pause or their requirements kept modules that were ready.',
+    };
+  const spans = executions.map((execution) => [from[execution]!, to[execution]!] as const);
+  const isAlone = load.during(spans) < ALONE_MAX;
+  const text = `${share(ms)} went into `;
+  if (executions.length > 1)
+    return {
+      text,
+      name,
+      rest: `, ${grouped(executions.length)} of them one after the other.`,
+    };
+  return {
+    text,
+    name: model.titles[executions[0]!]!,
+    rest: isAlone
+      ? ', alone on one slot: in parts, it could use the others.'
+      : ': nothing else makes the run shorter before it does.',
+  };
+}
+
+/** How many modules ran at once. */
+class Load {
+  /** Starts and ends, each in order, with the sum of all up to there. */
+  readonly #starts: Summed;
+  readonly #ends: Summed;
+
+  constructor({ from, to, order }: Times) {
+    this.#starts = new Summed(Float64Array.from(order, (module) => from[module]!));
+    this.#ends = new Summed(Float64Array.from(order, (module) => to[module]!));
+  }
+
+  /** How much of the time others were executed one after the other. */
+  queuedMs(waits: readonly (readonly [from: number, to: number])[]): number {
+    return waits.reduce((sum, [from, to]) => {
+      const turn = (to - from) / TURNS;
+      for (let at = from; at < to - turn / 2; at += turn)
+        if (this.#starts.count(at) === this.#starts.count(at + turn)) return sum;
+      return sum + to - from;
+    }, 0);
+  }
+
+  /** On average. */
+  during(spans: readonly (readonly [from: number, to: number])[]): number {
+    let [worked, length] = [0, 0];
+    for (const [from, to] of spans) {
+      worked += this.#until(to) - this.#until(from);
+      length += to - from;
+    }
+    return length === 0 ? 0 : worked / length;
+  }
+
+  /** Time that all modules together had run by then. */
+  #until(at: number): number {
+    return this.#starts.before(at) - this.#ends.before(at);
+  }
+}
+
+class Summed {
+  readonly #sorted: Float64Array;
+  readonly #first: number;
+  readonly #sums: Float64Array;
+
+  constructor(times: Float64Array) {
+    this.#sorted = times.sort();
+    // From the first one on: sums of times since 1970 would lose the milliseconds.
+    this.#first = times[0] ?? 0;
+    this.#sums = new Float64Array(times.length + 1);
+    for (const [index, at] of times.entries())
+      this.#sums[index + 1] = this.#sums[index]! + (at - this.#first);
+  }
+
+  /** How many there are before this one. */
+  count(at: number): number {
+    let [low, high] = [0, this.#sorted.length];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if (this.#sorted[middle]! < at) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  /** Sum of `at - time` over all earlier times. */
+  before(at: number): number {
+    const count = this.count(at);
+    return count * (at - this.#first) - this.#sums[count]!;
+  }
+}

@@ -1,0 +1,104 @@
+/** The run that is looked at: asked for once, then kept up to date by its events. */
+import { effect, signal } from '@preact/signals';
+import type { RunEventJson } from '../../io/http/views/events.ts';
+import type { RunTableJson } from '../../io/http/views/runs.ts';
+import { get, Refusal } from '../api/api.ts';
+import { now } from '../api/cluster.ts';
+import { followEvents } from '../api/event-stream.ts';
+import { Pace } from '../ui/redraw.ts';
+import { RunModel } from './run-model.ts';
+
+/** A run that changes all the time is asked for again no more often than this, */
+const AGAIN_MS = 1000;
+/** and after so many times as long as the answer took. */
+const AGAIN_SHARE = 3;
+
+export interface OpenRun {
+  readonly table: RunTableJson;
+  readonly model: RunModel;
+}
+
+export const openRun = signal<OpenRun | undefined>(undefined);
+/** Rises when the model has changed and there is time to draw it. */
+export const changes = signal(0);
+/** Why there is nothing to show; '' when there is. */
+export const problem = signal('');
+
+/** @returns ends it. */
+export function watchRun(run: string): () => void {
+  const ended = new AbortController();
+  let endEvents: (() => void) | undefined;
+  let isAsking = false;
+  let isOutdated = false;
+  const pace = new Pace(() => {
+    changes.value += 1;
+  });
+  const load = async (): Promise<void> => {
+    isOutdated = true;
+    if (isAsking) return;
+    isAsking = true;
+    while (isOutdated && !ended.signal.aborted) {
+      isOutdated = false;
+      const began = performance.now();
+      try {
+        const table = await get('table', run);
+        if (ended.signal.aborted) return;
+        openRun.value = { table, model: new RunModel(table, openRun.value?.model) };
+        problem.value = '';
+        if (table.run.finishedAt === null) follow(table);
+      } catch (error) {
+        if (error instanceof Refusal && error.status < 500) {
+          problem.value = error.message;
+          return;
+        }
+        isOutdated = true;
+      }
+      const rest = Math.max(AGAIN_MS, AGAIN_SHARE * (performance.now() - began));
+      await new Promise((resolve) => setTimeout(resolve, rest));
+    }
+    isAsking = false;
+  };
+  const follow = ({ run: { runId }, sequence }: RunTableJson): void => {
+    endEvents ??= followEvents(`runs/${runId}/events?final=summary`, {
+      after: String(sequence),
+      last: 'final',
+      events: (events) => {
+        const model = openRun.value?.model;
+        for (const { type, data } of events)
+          if (type === 'final' || model?.apply(JSON.parse(data) as RunEventJson) === true)
+            void load();
+        pace.ask();
+      },
+    });
+  };
+  openRun.value = undefined;
+  problem.value = '';
+  void load();
+  const endClock = effect(() => {
+    void now.value;
+    // What runs gets longer, also when nothing happens.
+    if ((openRun.peek()?.model.counts.running ?? 0) > 0) pace.ask();
+  });
+  return () => {
+    ended.abort();
+    endEvents?.();
+    endClock();
+    pace.end();
+  };
+}
+
+/** The model as it is now, for whatever draws it. */
+export function currentModel(): RunModel | undefined {
+  void changes.value;
+  return openRun.value?.model;
+}
+
+/** The title of the tab tells how the run goes, also while another one is in front. */
+effect(() => {
+  const name = openRun.value?.table.run.name;
+  const model = currentModel();
+  document.title =
+    name === undefined || model === undefined
+      ? 'Skein'
+      : `${model.counts.failed > 0 ? '✗ ' : ''}${model.counts.done}/${model.size} ${name}`;
+});

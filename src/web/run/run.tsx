@@ -1,0 +1,404 @@
+/** A run: how far it is, what failed and with which words, every module. */
+import { signal } from '@preact/signals';
+import { useLayoutEffect, useMemo } from 'preact/hooks';
+import type { RunSummaryJson } from '../../io/http/views/runs.ts';
+import { useAnswer } from '../api/use-query.ts';
+import { now } from '../api/cluster.ts';
+import { Lines } from '../logs/log-lines.tsx';
+import { linesOf } from '../logs/log-text.ts';
+import { ModuleList } from './module-list.tsx';
+import { orders } from './orders.ts';
+import { Badge, Bar, Left, Link, Reason, stateOfRun } from '../ui/components.tsx';
+import { go, query, setQuery } from '../route.ts';
+import { states, type FailureGroup, type RunModel, type State } from './run-model.ts';
+import { changes, currentModel, openRun, problem, watchRun } from './run-store.ts';
+import { groupName, stepsOf } from './steps.ts';
+import { late } from '../ui/lazy.tsx';
+import { amount, grouped, lengthOf } from '../ui/format.ts';
+import { write } from '../api/writes.tsx';
+
+/** Lines of a failure that are seen without a click. */
+const LAST_WORDS = 10;
+const GROUPS_SHOWN = 3;
+const WHY_EVERY_MS = 3000;
+
+export function Run({ id }: { id: string }) {
+  // Before anything is painted: what is asked for takes as long.
+  useLayoutEffect(() => watchRun(id), [id]);
+  const text = query('find');
+  const state = query('state') as State | '';
+  const step = query('step');
+  const model = currentModel();
+  const within = model === undefined || step === '' ? undefined : membersOf(model, step);
+  const positions = useMemo(
+    () => model?.matching({ text, state, ...(within === undefined ? {} : { within }) }) ?? [],
+    [model, text, state, within, changes.value],
+  );
+  if (problem.value !== '')
+    return (
+      <main>
+        <h1>Run {id}</h1>
+        <p class="reason">{problem.value}</p>
+      </main>
+    );
+  const module = query('module');
+  if (model === undefined)
+    return (
+      <main aria-busy="true">
+        {viewName() === 'list' ? null : <Pictures>{() => null}</Pictures>}
+        {module === '' ? null : <ModulePart>{() => null}</ModulePart>}
+      </main>
+    );
+  const { run, cleansUp = false } = openRun.value!.table;
+  return (
+    <main class={module === '' ? 'wide' : 'wide split'}>
+      <div class="run-view">
+        <Head run={run} model={model} cleansUp={cleansUp} />
+        <Failures model={model} />
+        {run.finishedAt === null && model.counts.ready > 0 ? (
+          <Kept run={run.runId} model={model} />
+        ) : null}
+        <Tabs />
+        <Filters model={model} within={within} />
+        {positions.length === 0 ? <p class="soft">No module fits.</p> : null}
+        <View
+          model={model}
+          isLive={run.finishedAt === null}
+          positions={positions}
+          step={step}
+          chosen={module}
+        />
+      </div>
+      {/* There before anybody chooses a module. */}
+      <ModulePart>
+        {({ ModulePanel }) =>
+          module === '' ? null : <ModulePanel run={run.runId} model={model} name={module} />
+        }
+      </ModulePart>
+    </main>
+  );
+}
+
+/** Modules of the step that one of them stands for. */
+function membersOf(model: RunModel, key: string): readonly number[] {
+  const { list, stepOf } = stepsOf(model);
+  const module = model.positionOf(key);
+  return module === undefined ? [] : list[stepOf[module]!]!.members;
+}
+
+const Pictures = late(() => import('./pictures.tsx'));
+const ModulePart = late(() => import('./module-panel.tsx'));
+
+const views = { list: 'List', steps: 'Steps', time: 'Time', all: 'All' } as const;
+type ViewName = keyof typeof views;
+
+function viewName(): ViewName {
+  const name = query('view');
+  return name in views ? (name as ViewName) : 'list';
+}
+
+/** One selection, seen in four ways. */
+function Tabs() {
+  const names = Object.keys(views) as ViewName[];
+  const shown = viewName();
+  const show = (name: ViewName): void => setQuery({ view: name === 'list' ? '' : name }, true);
+  const onKeyDown = (event: KeyboardEvent): void => {
+    const step = { ArrowLeft: -1, ArrowRight: 1 }[event.key];
+    if (step === undefined) return;
+    const next = (names.indexOf(shown) + step + names.length) % names.length;
+    show(names[next]!);
+    document.getElementById(`tab-${names[next]}`)?.focus();
+  };
+  return (
+    <div class="tabs" role="tablist" aria-label="Ways to look at the modules">
+      {names.map((name) => (
+        <button
+          key={name}
+          id={`tab-${name}`}
+          type="button"
+          role="tab"
+          aria-selected={name === shown}
+          aria-controls="view"
+          tabIndex={name === shown ? 0 : -1}
+          onClick={() => show(name)}
+          onKeyDown={onKeyDown}
+        >
+          {views[name]}
+        </button>
+      ))}
+    </div>
+  );
+}
+
+function View({
+  model,
+  isLive,
+  positions,
+  step,
+  chosen,
+}: {
+  model: RunModel;
+  isLive: boolean;
+  positions: readonly number[];
+  step: string;
+  chosen: string;
+}) {
+  const name = viewName();
+  const list = <ModuleList model={model} positions={positions} chosen={chosen} />;
+  return (
+    <div class="view" id="view" role="tabpanel" aria-labelledby={`tab-${name}`}>
+      {name === 'list' ? (
+        list
+      ) : (
+        <Pictures>
+          {({ StepsView, TimeView, AllView }) =>
+            name === 'steps' ? (
+              <StepsView model={model} step={step} chosen={chosen} />
+            ) : name === 'time' ? (
+              <TimeView
+                run={model.runId}
+                model={model}
+                isLive={isLive}
+                positions={positions}
+                chosen={chosen}
+              />
+            ) : (
+              <AllView model={model} positions={positions} chosen={chosen} />
+            )
+          }
+        </Pictures>
+      )}
+      {name === 'steps' && step !== '' ? list : null}
+    </div>
+  );
+}
+
+function Filters({
+  model,
+  within,
+}: {
+  model: RunModel;
+  /** Modules of the step that is chosen. */
+  within: readonly number[] | undefined;
+}) {
+  // The model stays the same one while its modules move on.
+  void changes.value;
+  const state = query('state');
+  const step = query('step');
+  return (
+    <div class="filters" role="group" aria-label="Which modules">
+      {within === undefined ? null : (
+        <button
+          type="button"
+          class="step"
+          aria-pressed
+          onClick={() => setQuery({ step: '' }, true)}
+        >
+          {within.length === 1
+            ? titleOf(model, step)
+            : `${groupName(step)} × ${grouped(within.length)}`}{' '}
+          <span aria-hidden="true">✕</span>
+        </button>
+      )}
+      {states
+        .filter((one) => model.counts[one] > 0 || one === state)
+        .map((one) => (
+          <button
+            key={one}
+            type="button"
+            aria-pressed={state === one}
+            onClick={() => setQuery({ state: state === one ? '' : one })}
+          >
+            <Badge state={one} count={model.counts[one]} />
+          </button>
+        ))}
+      <input
+        type="search"
+        aria-label="Find modules by name"
+        placeholder="Find a module"
+        value={query('find')}
+        onInput={(event) => setQuery({ find: event.currentTarget.value })}
+      />
+      {viewName() === 'list' ? (
+        <select
+          aria-label="Order"
+          value={query('order')}
+          onChange={(event) => setQuery({ order: event.currentTarget.value })}
+        >
+          {Object.entries(orders).map(([order, words]) => (
+            <option key={order} value={order}>
+              {words}
+            </option>
+          ))}
+        </select>
+      ) : null}
+    </div>
+  );
+}
+
+function Head({
+  run,
+  model,
+  cleansUp,
+}: {
+  run: RunSummaryJson;
+  model: RunModel;
+  cleansUp: boolean;
+}) {
+  void changes.value;
+  const { name, shortId, paused } = run;
+  return (
+    <header class="run-head">
+      <div class="row">
+        <h1>
+          {name} <code>{shortId}</code>
+        </h1>
+        <Badge state={paused === null ? stateOfRun(run) : 'paused'} />
+        <span class="soft">
+          {lengthOf(run, now.value)}
+          {run.phase === 'running' ? <Left key={run.runId} run={run.runId} /> : null}
+        </span>
+        <Actions run={run} cleansUp={cleansUp} />
+      </div>
+      <Bar counts={model.counts} />
+      <Reason run={run} />
+    </header>
+  );
+}
+
+const refused = signal('');
+/** The run that was cancelled here and goes on, known before its table says so. */
+const cancelled = signal('');
+/** The run whose last verb is not answered yet. */
+let asked = '';
+
+function Actions({ run, cleansUp }: { run: RunSummaryJson; cleansUp: boolean }) {
+  const { runId, finishedAt, phase, paused } = run;
+  const cancelText = cleansUp || cancelled.value === runId ? 'Cancel the clean-up, too' : 'Cancel';
+  const act =
+    (verb: string, body?: unknown) =>
+    async (event: MouseEvent): Promise<void> => {
+      // A double click is one wish, and so is a click that is repeated since no answer comes: a second cancel means more.
+      if (event.detail > 1 || asked === runId) return;
+      asked = runId;
+      refused.value = '';
+      try {
+        const answer = (await write(`runs/${runId}:${verb}`, body, cancelText)) as RunSummaryJson;
+        if (verb === 'rerun') go(`/runs/${answer.runId}`);
+        if (verb === 'cancel' && answer.finishedAt === null) cancelled.value = runId;
+      } catch (error) {
+        refused.value = error instanceof Error ? error.message : String(error);
+      }
+      asked = '';
+    };
+  return (
+    <span class="actions">
+      {finishedAt === null ? (
+        <>
+          {paused === null ? (
+            <button type="button" onClick={act('pause')}>
+              Pause
+            </button>
+          ) : (
+            <button type="button" onClick={act('resume')}>
+              Go on
+            </button>
+          )}
+          <button type="button" class="danger" onClick={act('cancel')}>
+            {cancelText}
+          </button>
+        </>
+      ) : (
+        <>
+          {phase === 'succeeded' ? null : (
+            <button type="button" onClick={act('rerun', { failedOnly: true })}>
+              Run what failed again
+            </button>
+          )}
+          <button type="button" onClick={act('rerun')}>
+            Run all again
+          </button>
+          <Link class="button" to={`/new?from=${runId}`}>
+            Change and run again
+          </Link>
+          <a class="button" href={`/api/v1/runs/${runId}/files`} download>
+            Download everything
+          </a>
+        </>
+      )}
+      <Link to={`/simulator?run=${runId}`}>Play it through</Link>
+      {refused.value === '' ? null : (
+        <span role="alert" class="reason">
+          {refused.value}
+        </span>
+      )}
+    </span>
+  );
+}
+
+/** Why what is ready does not run: asked without being asked for, since it is the question that everybody has. */
+function Kept({ run, model }: { run: string; model: RunModel }) {
+  const explained = useAnswer('kept', [run], WHY_EVERY_MS);
+  if (explained === undefined || explained.groups.length === 0) return null;
+  return (
+    <section class="kept" aria-label="Why ready modules are not running">
+      {explained.groups.slice(0, GROUPS_SHOWN).map(({ count, modules, summary }) => (
+        <p key={summary}>
+          <button
+            type="button"
+            class="link"
+            onClick={() => setQuery({ module: modules[0] ?? '' }, true)}
+          >
+            {count === 1 ? titleOf(model, modules[0]!) : amount(count, 'ready module')}
+          </button>
+          : {summary}
+        </p>
+      ))}
+    </section>
+  );
+}
+
+function titleOf(model: RunModel, name: string): string {
+  return model.titles[model.positionOf(name) ?? -1] ?? name;
+}
+
+/** From the failure to its last line without a click. */
+function Failures({ model }: { model: RunModel }) {
+  const groups = model.failureGroups();
+  if (groups.length === 0) return null;
+  return (
+    <section class="failures" aria-label="What failed">
+      {groups.slice(0, GROUPS_SHOWN).map((group) => (
+        <FailureOf key={group.first.module} model={model} group={group} />
+      ))}
+      {groups.length > GROUPS_SHOWN ? (
+        <p class="soft">and {amount(groups.length - GROUPS_SHOWN, 'other failure')}</p>
+      ) : null}
+    </section>
+  );
+}
+
+function FailureOf({ model, group }: { model: RunModel; group: FailureGroup }) {
+  const { first, reason, modules, mayFail } = group;
+  const name = model.names[first.module]!;
+  const machines = [...new Set(modules.map((module) => model.nodeOf(module)))].filter(
+    (node) => node !== '',
+  );
+  return (
+    <article class={mayFail ? 'excused' : ''}>
+      <h2>
+        <span aria-hidden="true">✗</span>{' '}
+        <button type="button" class="link" onClick={() => setQuery({ module: name }, true)}>
+          {model.titles[first.module]}
+        </button>
+        {modules.length > 1 ? ` and ${modules.length - 1} more failed in the same way` : ' failed'}
+        {machines.length === 0 ? '' : `, on ${machines.join(', ')}`}
+      </h2>
+      <p>
+        {reason}
+        {mayFail ? <span class="soft"> · the run does not fail for it</span> : null}
+      </p>
+      {first.tail === '' ? null : <Lines lines={linesOf(first.tail).slice(-LAST_WORDS)} />}
+    </article>
+  );
+}

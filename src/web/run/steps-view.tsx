@@ -1,0 +1,302 @@
+/** A run as its steps, each a card, in the order in which they need each other. */
+import { signal } from '@preact/signals';
+import { useLayoutEffect, useMemo, useRef } from 'preact/hooks';
+import { layOut, type Layout, type Line } from './layers.ts';
+import { Bar } from '../ui/components.tsx';
+import { setQuery } from '../route.ts';
+import { states, type RunModel } from './run-model.ts';
+import { changes } from './run-store.ts';
+import { around, stepsOf, sumOf, type Step, type Steps } from './steps.ts';
+import { amount, duration, grouped, stateSigns, termsText } from '../ui/format.ts';
+
+const CARDS_MAX = 150;
+const LINES_AROUND = 2;
+/** Neighbours that are named in words. */
+const NAMES_MAX = 6;
+const CARD = { width: 190, height: 84 };
+/** Between layers lines need more room than between cards. */
+const GAP = { layers: 46, cards: 14 };
+/** Below it layers lie below each other, else beside each other. */
+const WIDE_PX = 700;
+
+interface Point {
+  readonly x: number;
+  readonly y: number;
+}
+
+export function StepsView({
+  model,
+  step,
+  chosen,
+}: {
+  model: RunModel;
+  /** Key of the step that is looked at; '' = none. */
+  step: string;
+  /** Name of the module that is looked at. */
+  chosen: string;
+}) {
+  const frame = useRef<HTMLDivElement>(null);
+  const width = useRef(signal(0)).current;
+  useLayoutEffect(() => {
+    const look = (): void => void (width.value = frame.current!.clientWidth);
+    look();
+    const observer = new ResizeObserver(look);
+    observer.observe(frame.current!);
+    return () => observer.disconnect();
+  }, [width]);
+  const steps = stepsOf(model);
+  const own = stepAt(model, steps, step === '' ? chosen : step);
+  const isFolded = steps.list.length <= CARDS_MAX;
+  // Chosen once: the picture does not run away with the work.
+  const first = useMemo(() => firstOfInterest(model, steps), [steps]);
+  const centre = isFolded ? -1 : (own ?? first);
+  const { shown, layout } = useMemo(() => {
+    const shown = isFolded
+      ? [...steps.list.keys()]
+      : around(steps.list, centre, LINES_AROUND, CARDS_MAX);
+    const places = new Map(shown.map((position, card) => [position, card]));
+    const needs = shown.map((position) =>
+      steps.list[position]!.needs.flatMap((need) => places.get(need) ?? []),
+    );
+    return { shown, layout: layOut(needs) };
+  }, [steps, centre]);
+  return (
+    <>
+      {isFolded ? null : (
+        <p class="soft">
+          {amount(steps.list.length, 'step')} are too many for a picture: here is{' '}
+          {steps.list[centre]!.name} with what is around it.
+        </p>
+      )}
+      <div class="steps" ref={frame}>
+        {width.value === 0 ? null : (
+          <Cards
+            model={model}
+            steps={steps.list}
+            shown={shown}
+            layout={layout}
+            isDown={width.value < WIDE_PX}
+            own={own}
+          />
+        )}
+      </div>
+      {own === undefined ? null : <Ties steps={steps.list} own={own} />}
+    </>
+  );
+}
+
+function stepAt(model: RunModel, { stepOf }: Steps, name: string): number | undefined {
+  const module = model.positionOf(name);
+  return module === undefined ? undefined : stepOf[module];
+}
+
+/** Where somebody would look first: at a failure, or what runs. */
+function firstOfInterest(model: RunModel, { stepOf }: Steps): number {
+  const found = (['failed', 'running'] as const)
+    .map((state) => model.matching({ text: '', state })[0])
+    .find((module) => module !== undefined);
+  return stepOf[found ?? 0]!;
+}
+
+/** What the lines say, in words. */
+function Ties({ steps, own }: { steps: readonly Step[]; own: number }) {
+  const { name, needs } = steps[own]!;
+  const neededBy = steps.filter((other) => other.needs.includes(own));
+  return (
+    <p>
+      <strong>{name}</strong> needs {listed(needs.map((need) => steps[need]!))}, and is needed by{' '}
+      {listed(neededBy)}.
+    </p>
+  );
+}
+
+function listed(steps: readonly Step[]): string {
+  if (steps.length === 0) return 'nothing';
+  const names = steps.slice(0, NAMES_MAX).map(({ name }) => name);
+  if (steps.length > NAMES_MAX) names.push(amount(steps.length - NAMES_MAX, 'other step'));
+  return names.join(', ');
+}
+
+function Cards({
+  model,
+  steps,
+  shown,
+  layout,
+  isDown,
+  own,
+}: {
+  model: RunModel;
+  steps: readonly Step[];
+  /** Positions of the steps that have a card. */
+  shown: readonly number[];
+  layout: Layout;
+  isDown: boolean;
+  own: number | undefined;
+}) {
+  const along = isDown ? CARD.height : CARD.width;
+  const across = (isDown ? CARD.width : CARD.height) + GAP.cards;
+  const pointOf = (layer: number, at: number): Point => {
+    const forth = layer * (along + GAP.layers);
+    return isDown ? { x: at * across, y: forth } : { x: forth, y: at * across };
+  };
+  const size = pointOf(layout.layers, layout.width);
+  const box = {
+    width: size.x - (isDown ? 0 : GAP.layers) + 2,
+    height: size.y - (isDown ? GAP.layers : 0) + 2,
+  };
+  const isTied = (card: number): boolean => {
+    if (own === undefined) return false;
+    const position = shown[card]!;
+    return steps[own]!.needs.includes(position) || steps[position]!.needs.includes(own);
+  };
+  const cards = useRef<HTMLDivElement>(null);
+  const onKeyDown = (event: KeyboardEvent): void => {
+    const direction = directions[event.key];
+    const buttons = [...cards.current!.querySelectorAll<HTMLElement>('button')];
+    const from = buttons.indexOf(document.activeElement as HTMLElement);
+    if (direction === undefined || from === -1) return;
+    event.preventDefault();
+    const points = layout.cards.map(({ layer, at }) => pointOf(layer, at));
+    buttons[nearest(points, from, direction)]?.focus();
+  };
+  return (
+    <div
+      class="cards"
+      ref={cards}
+      onKeyDown={onKeyDown}
+      style={{ width: `${box.width}px`, height: `${box.height}px` }}
+    >
+      <svg {...box} aria-hidden="true">
+        {layout.lines.map((line) => (
+          <path
+            key={`${line.from} ${line.to}`}
+            class={shown[line.from] === own || shown[line.to] === own ? 'lit' : ''}
+            d={pathOf(line, layout, pointOf, along, isDown)}
+          />
+        ))}
+      </svg>
+      {layout.cards.map(({ layer, at }, card) => {
+        const position = shown[card]!;
+        const { x, y } = pointOf(layer, at);
+        return (
+          <Card
+            key={steps[position]!.key}
+            model={model}
+            step={steps[position]!}
+            at={isDown ? { x: x - CARD.width / 2, y } : { x, y: y - CARD.height / 2 }}
+            look={position === own ? 'chosen' : isTied(card) ? 'tied' : ''}
+          />
+        );
+      })}
+    </div>
+  );
+}
+
+const directions: Readonly<Record<string, Point | undefined>> = {
+  ArrowLeft: { x: -1, y: 0 },
+  ArrowRight: { x: 1, y: 0 },
+  ArrowUp: { x: 0, y: -1 },
+  ArrowDown: { x: 0, y: 1 },
+};
+
+/** The card that an arrow key leads to: near, and rather straight ahead than aside; -1 = there is none. */
+function nearest(points: readonly Point[], from: number, { x, y }: Point): number {
+  const start = points[from]!;
+  let [found, least] = [-1, Infinity];
+  for (const [card, point] of points.entries()) {
+    const [right, down] = [point.x - start.x, point.y - start.y];
+    const ahead = right * x + down * y;
+    const aside = Math.abs(right * y) + Math.abs(down * x);
+    if (ahead <= 1 || ahead + 2 * aside >= least) continue;
+    [found, least] = [card, ahead + 2 * aside];
+  }
+  return found;
+}
+
+/** From card to card, level where it leaves and arrives, and straight through the layers between. */
+function pathOf(
+  { from, through }: Line,
+  { cards }: Layout,
+  pointOf: (layer: number, at: number) => Point,
+  along: number,
+  isDown: boolean,
+): string {
+  const first = cards[from]!.layer;
+  const ends = through.map((at, index) => {
+    const near = pointOf(first + index, at);
+    const far = isDown ? { x: near.x, y: near.y + along } : { x: near.x + along, y: near.y };
+    return { near, far };
+  });
+  const text = (...points: readonly Point[]): string =>
+    points.map(({ x, y }) => `${Math.round(x)} ${Math.round(y)}`).join(' ');
+  let path = `M${text(ends[0]!.far)}`;
+  for (const [index, { near, far }] of ends.slice(1).entries()) {
+    const start = ends[index]!.far;
+    const half = GAP.layers / 2;
+    path += isDown
+      ? `C${text({ x: start.x, y: start.y + half }, { x: near.x, y: near.y - half }, near)}`
+      : `C${text({ x: start.x + half, y: start.y }, { x: near.x - half, y: near.y }, near)}`;
+    if (index + 2 < ends.length) path += `L${text(far)}`;
+  }
+  return path;
+}
+
+function Card({
+  model,
+  step,
+  at,
+  look,
+}: {
+  model: RunModel;
+  step: Step;
+  at: Point;
+  look: '' | 'chosen' | 'tied';
+}) {
+  const { counts, typicalMs, slowestMs } = useMemo(
+    () => sumOf(step, model),
+    [step, model, changes.value],
+  );
+  const { length } = step.members;
+  const isOne = length === 1;
+  const isChosen = look === 'chosen';
+  const telling = states.find((state) => counts[state] > 0) ?? 'waiting';
+  const [sign, word] = stateSigns[telling];
+  const took =
+    counts.done + counts.failed === 0
+      ? ''
+      : isOne
+        ? duration(slowestMs)
+        : `${duration(typicalMs)}, slowest ${duration(slowestMs)}`;
+  const first = step.members[0]!;
+  // Of items, what their module says holds for all of them.
+  const terms = termsText(model.termsOf(model.itemOf[first] === -1 ? first : model.itemOf[first]!));
+  const choose = (): void =>
+    setQuery({ step: isChosen ? '' : step.key, module: isOne && !isChosen ? step.key : '' }, true);
+  return (
+    <button
+      type="button"
+      class={`card ${look}`}
+      aria-pressed={isChosen}
+      style={{
+        transform: `translate(${at.x}px, ${at.y}px)`,
+        width: `${CARD.width}px`,
+        height: `${CARD.height}px`,
+      }}
+      onClick={choose}
+    >
+      <span class="name" title={step.name}>
+        <strong>{step.name}</strong>
+      </span>
+      <span class="soft">
+        {isOne ? '' : `× ${grouped(length)} `}
+        <span class={telling}>
+          {sign} {counts[telling] === length ? '' : grouped(counts[telling])} {word}
+        </span>
+      </span>
+      <Bar counts={counts} />
+      <span class="soft" title={terms}>
+        {[terms, took].filter((text) => text !== '').join(' · ')}
+      </span>
+    </button>
+  );
+}

@@ -1,0 +1,179 @@
+/** Anything by its name: views, runs, modules of the run that is open, machines. And the keys of the page. */
+import { useSignal } from '@preact/signals';
+import type { ComponentChildren } from 'preact';
+import { useEffect, useRef } from 'preact/hooks';
+import type { RunListJson } from '../../io/http/views/run-lists.ts';
+import type { RunSummaryJson } from '../../io/http/views/runs.ts';
+import { ask } from '../api/api.ts';
+import { nodes, runs } from '../api/cluster.ts';
+import { overlay } from './keys.ts';
+import { pages } from '../pages.ts';
+import { go } from '../route.ts';
+import { openRun } from '../run/run-store.ts';
+
+const OF_EACH = 8;
+
+interface Found {
+  readonly what: string;
+  readonly name: string;
+  readonly to: string;
+}
+
+export function Overlay() {
+  return overlay.value === 'keys' ? <Keys /> : <Finder />;
+}
+
+/** What lies over the page, and takes the keyboard until it is closed. */
+function Dialog({ label, children }: { label: string; children: ComponentChildren }) {
+  const dialog = useRef<HTMLDialogElement>(null);
+  useEffect(() => dialog.current!.showModal(), []);
+  return (
+    <dialog
+      ref={dialog}
+      class="overlay"
+      aria-label={label}
+      onClose={() => (overlay.value = '')}
+      onClick={(event) => {
+        // Beside it, which is the dialog itself to the browser.
+        if (event.target === event.currentTarget) event.currentTarget.close();
+      }}
+    >
+      {children}
+    </dialog>
+  );
+}
+
+function Finder() {
+  const text = useSignal('');
+  const at = useSignal(0);
+  const found = foundFor(text.value.trim(), useRuns(text.value.trim()));
+  const chosen = Math.min(at.value, found.length - 1);
+  const open = (to: string): void => {
+    overlay.value = '';
+    go(to);
+    scrollTo(0, 0);
+  };
+  const onKeyDown = (event: KeyboardEvent): void => {
+    const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
+    if (step !== undefined) at.value = Math.max(0, Math.min(found.length - 1, chosen + step));
+    else if (event.key === 'Enter' && found[chosen] !== undefined) open(found[chosen].to);
+    else return;
+    event.preventDefault();
+    document.getElementById(`found-${at.value}`)?.scrollIntoView({ block: 'nearest' });
+  };
+  return (
+    <Dialog label="Find anything">
+      <input
+        type="search"
+        role="combobox"
+        // Not the browser's own list.
+        list={undefined}
+        aria-label="Find runs, modules, machines and views by name"
+        aria-expanded
+        aria-controls="found"
+        aria-activedescendant={`found-${chosen}`}
+        placeholder="A run, module, machine or view"
+        value={text.value}
+        onInput={(event) => {
+          text.value = event.currentTarget.value;
+          at.value = 0;
+        }}
+        onKeyDown={onKeyDown}
+      />
+      {found.length === 0 ? <p class="soft">Nothing has this name.</p> : null}
+      <ul id="found" role="listbox" aria-label="Found">
+        {found.map(({ what, name, to }, index) => (
+          <li
+            key={to}
+            id={`found-${index}`}
+            role="option"
+            aria-selected={index === chosen}
+            onClick={() => open(to)}
+          >
+            {name} <span class="soft">{what}</span>
+          </li>
+        ))}
+      </ul>
+    </Dialog>
+  );
+}
+
+/** Of a cluster with thousands of runs only the node knows all names. */
+function useRuns(text: string): readonly RunSummaryJson[] {
+  const found = useSignal<readonly RunSummaryJson[]>([]);
+  useEffect(() => {
+    const left = new AbortController();
+    if (text === '') found.value = runs.peek() ?? [];
+    else
+      void ask(`runs?limit=${OF_EACH}&find=${encodeURIComponent(text)}`, { signal: left.signal })
+        .then((response) => response.json() as Promise<RunListJson>)
+        .then(
+          (list) => (found.value = list.runs),
+          () => undefined,
+        );
+    return () => left.abort();
+  }, [text]);
+  return found.value;
+}
+
+function foundFor(text: string, known: readonly RunSummaryJson[]): Found[] {
+  const wanted = text.toLowerCase();
+  const hasIt = (name: string): boolean => name.toLowerCase().includes(wanted);
+  const open = openRun.value;
+  const modules =
+    open === undefined || wanted === ''
+      ? []
+      : open.model.matching({ text, state: '' }).map((position): Found => {
+          const name = open.model.names[position]!;
+          const { shortId } = open.table.run;
+          const to = `/runs/${shortId}?module=${encodeURIComponent(name)}`;
+          const title = open.model.titles[position]!;
+          return { what: `module of ${open.table.run.name}`, name: title, to };
+        });
+  return [
+    modules,
+    known.map(({ name, shortId }): Found => ({
+      what: `run ${shortId}`,
+      name,
+      to: `/runs/${shortId}`,
+    })),
+    nodes.value
+      .filter(({ name }) => wanted !== '' && hasIt(name))
+      .map(({ name }): Found => {
+        return { what: 'machine', name, to: `/machines?machine=${encodeURIComponent(name)}` };
+      }),
+    pages
+      .filter(([, name]) => hasIt(name))
+      .map(([to, name]): Found => ({ what: 'view', name, to })),
+  ].flatMap((list) => list.slice(0, OF_EACH));
+}
+
+const keys = [
+  ['/', 'find a run, module, machine or view by name'],
+  ['?', 'this list'],
+  ['Tab', 'to the next thing that can be chosen'],
+  ['← → ↑ ↓', 'from module to module in a picture, from run to run in the bars of a pipeline'],
+  ['Enter', 'open what is chosen'],
+  ['Esc', 'close this'],
+] as const;
+
+function Keys() {
+  return (
+    <Dialog label="Keys">
+      <h2>Keys</h2>
+      <dl class="keys">
+        {keys.map(([key, text]) => (
+          <div key={key}>
+            <dt>
+              <kbd>{key}</kbd>
+            </dt>
+            <dd>{text}</dd>
+          </div>
+        ))}
+      </dl>
+      <form method="dialog">
+        <button type="submit">Close</button>
+      </form>
+    </Dialog>
+  );
+}
