@@ -4,7 +4,7 @@
  */
 import type { Profiler } from 'node:inspector';
 import { Session } from 'node:inspector/promises';
-import { simulate } from '../sim/run.ts';
+import { simulate } from '../sim/runner/run.ts';
 import { quietTraffic, type Traffic } from '../sim/scenarios/traffic.ts';
 import { spread, spreadText, type Spread } from './figures.ts';
 

@@ -3,7 +3,7 @@
  * pauses; decides nothing about when.
  */
 import { evaluateCondition } from '../src/pipeline/compile/condition.ts';
-import { COMPUTING_FUNCTION } from './bundles.ts';
+import { COMPUTING_FUNCTION } from './workload/bundles.ts';
 import { nodeId, type CellId, type NodeId } from '../src/core/lib/ids.ts';
 import { STEPS_PER_SLICE } from '../src/core/lib/slice.ts';
 import type { Capabilities } from '../src/core/cell/spec/types.ts';
@@ -21,27 +21,27 @@ import { checkBacklog } from './checkers/backlog.ts';
 import { ClockRecord } from './checkers/clocks.ts';
 import { Checkers } from './checkers/index.ts';
 import type { Invariant } from './checkers/checker.ts';
-import { SimDisk, type DiskFault, type DiskOperation, type SimDiskInit } from './disk.ts';
-import { SimBlobStore } from './blob-store.ts';
-import { SimCompressor } from './compressor.ts';
-import { SimExecutor } from './executor.ts';
-import { DRIFT_MAX } from './faults.ts';
+import { SimDisk, type DiskFault, type DiskOperation, type SimDiskInit } from './ports/disk.ts';
+import { SimBlobStore } from './ports/blob-store.ts';
+import { SimCompressor } from './ports/compressor.ts';
+import { SimExecutor } from './ports/executor.ts';
+import { DRIFT_MAX } from './faults/faults.ts';
 import type { HistoryEvent } from './history/events.ts';
-import { Kernel, Process } from './kernel.ts';
+import { Kernel, Process } from './kernel/kernel.ts';
 import { Ledger } from './ledger.ts';
-import { EXACT_CLOCK, type ClockShape } from './machine-clock.ts';
+import { EXACT_CLOCK, type ClockShape } from './kernel/machine-clock.ts';
 import { cutDamage } from './mutants/damage.ts';
 import { EarlyAnswers } from './mutants/early-answers.ts';
 import { raiseLevelEarly } from './mutants/early-level.ts';
 import { ForgetfulDisk } from './mutants/ports.ts';
 import { mutatedTiming } from './mutants/timing.ts';
-import { Network } from './network.ts';
-import type { NetworkOptions } from './network-options.ts';
-import { Prng } from './prng.ts';
-import { ProcessDisk } from './process-disk.ts';
+import { Network } from './ports/network.ts';
+import type { NetworkOptions } from './ports/network-options.ts';
+import { Prng } from './kernel/prng.ts';
+import { ProcessDisk } from './ports/process-disk.ts';
 import { SimNode } from './sim-node.ts';
 import type { SyncedLog } from './synced-log.ts';
-import { Trace } from './trace.ts';
+import { Trace } from './kernel/trace.ts';
 
 export interface ClusterInit {
   readonly seed: string;

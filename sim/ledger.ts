@@ -5,7 +5,7 @@
 import type { Limit } from '../src/core/cell/spec/types.ts';
 import type { CellId, Fence, NodeId, RunId } from '../src/core/lib/ids.ts';
 import type { Execution } from '../src/ports/executor.ts';
-import type { Taken } from './files.ts';
+import type { Taken } from './workload/files.ts';
 
 /** `finished`: ended by itself. `stopped`: cancelled, timed out or fenced. `killed`: its node died. */
 export type ExecutionEnd = 'finished' | 'stopped' | 'killed';

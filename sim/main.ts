@@ -1,12 +1,12 @@
 /** `npm run sim`: one seed, a range of seeds, as many as fit into some minutes, a scenario, or somebody's own pipeline. */
 import { writeFileSync } from 'node:fs';
 import { stderr, stdout } from '../src/terminal/standard-streams.ts';
-import { parseArguments, USAGE, type MainArguments } from './arguments.ts';
-import { EXIT_OK, EXIT_USAGE, exitCodeOf } from './exit-codes.ts';
+import { parseArguments, USAGE, type MainArguments } from './runner/arguments.ts';
+import { EXIT_OK, EXIT_USAGE, exitCodeOf } from './runner/exit-codes.ts';
 import { livePage } from './html/live.ts';
-import { formatTotals, Totals } from './report.ts';
-import { runSeed } from './seed-run.ts';
-import { checkPageFile } from './teller.ts';
+import { formatTotals, Totals } from './runner/report.ts';
+import { runSeed } from './runner/seed-run.ts';
+import { checkPageFile } from './runner/narrator.ts';
 
 function print(text: string): void {
   stdout.write(`${text}\n`);

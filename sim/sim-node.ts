@@ -5,14 +5,14 @@ import type { DiskRoom } from '../src/ports/disk.ts';
 import type { CellId, MemberId, NodeId } from '../src/core/lib/ids.ts';
 import type { NodeRuntime } from '../src/runtime/node-runtime.ts';
 import type { Replica } from '../src/runtime/member/replica.ts';
-import { BlobShelf } from './blob-store.ts';
+import { BlobShelf } from './ports/blob-store.ts';
 import type { NodeView } from './checkers/checker.ts';
-import type { DiskFault, DiskOperation, SimDisk } from './disk.ts';
-import type { SimExecutor } from './executor.ts';
-import type { Process } from './kernel.ts';
-import { MachineClock } from './machine-clock.ts';
+import type { DiskFault, DiskOperation, SimDisk } from './ports/disk.ts';
+import type { SimExecutor } from './ports/executor.ts';
+import type { Process } from './kernel/kernel.ts';
+import { MachineClock } from './kernel/machine-clock.ts';
 import { SyncedLog } from './synced-log.ts';
-import type { SimTransport } from './transport.ts';
+import type { SimTransport } from './ports/transport.ts';
 
 export type NodeState = 'up' | 'paused' | 'down';
 

@@ -6,9 +6,9 @@ import { execFileSync, fork, type ChildProcess } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { stderr, stdout } from '../src/terminal/standard-streams.ts';
-import { exitCodeOf, EXIT_OK, EXIT_USAGE } from './exit-codes.ts';
-import { formatTotals, Totals, type Outcome } from './report.ts';
-import { simulate } from './run.ts';
+import { exitCodeOf, EXIT_OK, EXIT_USAGE } from './runner/exit-codes.ts';
+import { formatTotals, Totals, type Outcome } from './runner/report.ts';
+import { simulate } from './runner/run.ts';
 
 const USAGE = `npm run sim:sweep -- [options]
 

@@ -22,8 +22,8 @@ import {
 import type { Expected } from '../src/runtime/storage/scan.ts';
 import { decodeSnapshot } from '../src/runtime/storage/snapshot-file.ts';
 import { LogReplay } from '../src/runtime/storage/replay.ts';
-import type { ByteFile } from './byte-file.ts';
-import type { Platter } from './platter.ts';
+import type { ByteFile } from './ports/byte-file.ts';
+import type { Platter } from './ports/disk-image.ts';
 
 export class SyncedLog {
   readonly #node: NodeId;

@@ -145,7 +145,7 @@ test('nothing that is simulated asks for a number whose last bit is the choice o
       (_, line) => !inexact.test(code(line)) || /Math\.(?:floor|ceil)\(Math\.log2\(/.test(line),
     ),
     [],
-    'sim/logarithm.ts and Prng.scale are the same everywhere',
+    'sim/kernel/logarithm.ts and Prng.scale are the same everywhere',
   );
 });
 

@@ -1,7 +1,7 @@
 /** How the machines of a story become a cluster, before its time begins. */
 import { timingProfiles } from '../../src/options/timing.ts';
 import type { Cluster } from '../cluster.ts';
-import { FORMATION_MS, isFormed } from '../formation.ts';
+import { FORMATION_MS, isFormed } from '../runner/formation.ts';
 import type { SimNode } from '../sim-node.ts';
 import type { Story } from './story.ts';
 

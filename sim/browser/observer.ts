@@ -6,7 +6,7 @@ import type { ModulePhase } from '../../src/core/cell/spec/types.ts';
 import { nodeOfMember, type RunId } from '../../src/core/lib/ids.ts';
 import type { Replica } from '../../src/runtime/member/replica.ts';
 import type { Cluster } from '../cluster.ts';
-import { WALL_EPOCH_MS } from '../kernel.ts';
+import { WALL_EPOCH_MS } from '../kernel/kernel.ts';
 import type { SimNode } from '../sim-node.ts';
 import { runName } from '../timeline/work.ts';
 import { Chronicle } from './chronicle.ts';

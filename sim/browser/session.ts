@@ -5,8 +5,8 @@
 import { uuidV7 } from '../../src/core/lib/uuid-v7.ts';
 import { timingProfiles } from '../../src/options/timing.ts';
 import { Cluster } from '../cluster.ts';
-import { WALL_EPOCH_MS } from '../kernel.ts';
-import { WIRED } from '../network-options.ts';
+import { WALL_EPOCH_MS } from '../kernel/kernel.ts';
+import { WIRED } from '../ports/network-options.ts';
 import { Performer } from '../own-pipeline/perform.ts';
 import { Submission } from '../own-pipeline/submission.ts';
 import { checkAction, checkMachines, encodeStory } from './address.ts';

@@ -6,7 +6,7 @@ import type { Command } from '../../src/core/cell/spec/types.ts';
 import { uuidV7 } from '../../src/core/lib/uuid-v7.ts';
 import { Proposals, type ProposalDone } from '../../src/runtime/member/proposals.ts';
 import type { Cluster } from '../cluster.ts';
-import { WALL_EPOCH_MS } from '../kernel.ts';
+import { WALL_EPOCH_MS } from '../kernel/kernel.ts';
 import { Submission } from '../own-pipeline/submission.ts';
 import { specOf, type Step, type Works } from './works.ts';
 

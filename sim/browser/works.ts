@@ -1,6 +1,6 @@
 /** What somebody may submit to an empty cluster: small pipelines in which something is to be seen when a machine dies. */
 import type { ModuleSpec, RunSpec } from '../../src/core/cell/spec/types.ts';
-import { commandOf } from '../behaviour.ts';
+import { commandOf } from '../workload/behaviour.ts';
 
 const MINUTE_MS = 60_000;
 

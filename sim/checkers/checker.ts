@@ -17,7 +17,7 @@ import type {
 import type { Config, Entry, RaftLoad, Role, SnapshotMeta } from '../../src/core/raft/types.ts';
 import type { PlannableSession } from '../../src/core/plan/planner.ts';
 import type { RaftEnvelope } from '../../src/protocol/raft-codec.ts';
-import type { BlobShelf } from '../blob-store.ts';
+import type { BlobShelf } from '../ports/blob-store.ts';
 import type { SyncedLog } from '../synced-log.ts';
 
 export interface RaftView {

@@ -17,8 +17,8 @@ import type {
   RunSpec,
 } from '../../src/core/cell/spec/types.ts';
 import type { CellId, Fence, NodeId, RunNumber, SessionId } from '../../src/core/lib/ids.ts';
-import { itemsOfList, outputOf, VARIES_VARIABLE } from '../behaviour.ts';
-import { cidsOf } from '../files.ts';
+import { itemsOfList, outputOf, VARIES_VARIABLE } from '../workload/behaviour.ts';
+import { cidsOf } from '../workload/files.ts';
 import type { ExecutionRecord, Ledger } from '../ledger.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';
 import type { Conditions } from './clocks.ts';

@@ -13,8 +13,8 @@ import type {
 } from '../../src/core/cell/spec/types.ts';
 import type { CellId, Cid, NodeId } from '../../src/core/lib/ids.ts';
 import { decodeTree } from '../../src/protocol/tree-codec.ts';
-import type { BlobShelf } from '../blob-store.ts';
-import { isWrong } from '../files.ts';
+import type { BlobShelf } from '../ports/blob-store.ts';
+import { isWrong } from '../workload/files.ts';
 import type { Ledger } from '../ledger.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';
 

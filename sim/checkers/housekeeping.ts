@@ -9,8 +9,8 @@ import type { FilesRef } from '../../src/core/cell/spec/types.ts';
 import type { CellId, Cid } from '../../src/core/lib/ids.ts';
 import { isSkeinError } from '../../src/errors.ts';
 import { decodeTree } from '../../src/protocol/tree-codec.ts';
-import type { BlobShelf } from '../blob-store.ts';
-import { isWrong } from '../files.ts';
+import type { BlobShelf } from '../ports/blob-store.ts';
+import { isWrong } from '../workload/files.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';
 
 type Needed = ReadonlyMap<Cid, readonly string[]>;

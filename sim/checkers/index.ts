@@ -6,7 +6,7 @@ import type { Entry } from '../../src/core/raft/types.ts';
 import type { RaftEnvelope } from '../../src/protocol/raft-codec.ts';
 import type { Probe } from '../../src/runtime/init.ts';
 import type { Ledger } from '../ledger.ts';
-import type { LogStep } from '../process-disk.ts';
+import type { LogStep } from '../ports/process-disk.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';
 import { AgeChecker } from './ages.ts';
 import { ClaimChecker } from './claims.ts';

@@ -6,7 +6,7 @@ import { findRun } from '../../src/core/cell/state/accessors.ts';
 import { Hasher } from '../../src/core/lib/hash.ts';
 import type { CellId, LogIndex, RunId, Term } from '../../src/core/lib/ids.ts';
 import { PREVIOUS_LOG_KEPT_MS } from '../../src/runtime/cluster/transit.ts';
-import { DRIFT_MAX } from '../faults.ts';
+import { DRIFT_MAX } from '../faults/faults.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';
 
 export class KeepingChecker implements Checker {

@@ -6,9 +6,9 @@ import { isRunFinal } from '../../src/core/cell/state/state.ts';
 import { nodeOfMember, type MemberId, type SessionId } from '../../src/core/lib/ids.ts';
 import { targetVoters } from '../../src/core/raft/autopilot.ts';
 import type { Cluster } from '../cluster.ts';
-import type { Core } from '../core-heal.ts';
+import type { Core } from '../runner/core-heal.ts';
 import type { SimNode } from '../sim-node.ts';
-import type { Workload } from '../workload.ts';
+import type { Workload } from '../workload/workload.ts';
 
 /** For everything that was accepted to end, however much had piled up. */
 const ALL_DONE_MS = 900_000;

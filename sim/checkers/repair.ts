@@ -8,8 +8,8 @@ import type { Cid } from '../../src/core/lib/ids.ts';
 import { decodeTree } from '../../src/protocol/tree-codec.ts';
 import { INVENTORY_LEVEL } from '../../src/protocol/blob-codec.ts';
 import type { Cluster } from '../cluster.ts';
-import type { Core } from '../core-heal.ts';
-import { isWrong } from '../files.ts';
+import type { Core } from '../runner/core-heal.ts';
+import { isWrong } from '../workload/files.ts';
 import type { SimNode } from '../sim-node.ts';
 
 /** The grace after a loss, the longest delay between two copy rounds, and a few fetches that fail. */

@@ -7,10 +7,10 @@ import { findRun } from '../../src/core/cell/state/accessors.ts';
 import type { CellState, RunRecord } from '../../src/core/cell/state/state.ts';
 import { TWIN_REASON } from '../../src/core/cell/rules/duplicate-runs.ts';
 import type { Cluster } from '../cluster.ts';
-import { healNodes } from '../core-heal.ts';
-import { isFormed } from '../formation.ts';
+import { healNodes } from '../runner/core-heal.ts';
+import { isFormed } from '../runner/formation.ts';
 import { CANCEL_REASON } from '../history/sim-client.ts';
-import type { Workload } from '../workload.ts';
+import type { Workload } from '../workload/workload.ts';
 import { LivenessChecker } from './liveness.ts';
 import { demandRepair } from './repair.ts';
 

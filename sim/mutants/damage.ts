@@ -2,7 +2,7 @@
 import { listStorage } from '../../src/runtime/storage/names.ts';
 import { recoverLog } from '../../src/runtime/storage/recover.ts';
 import { scanSegment, type Expected, type SegmentScan } from '../../src/runtime/storage/scan.ts';
-import type { Platter } from '../platter.ts';
+import type { Platter } from '../ports/disk-image.ts';
 
 /** What stands behind the damage goes, in this segment and in all later ones. A log without damage stays as it is. */
 export function cutDamage(platter: Platter): void {

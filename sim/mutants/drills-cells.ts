@@ -26,7 +26,7 @@ import { groupApart } from '../scenarios/group-apart.ts';
 import { overtakenApart } from '../scenarios/overtaken-apart.ts';
 import { duplicateApart } from '../scenarios/duplicate-apart.ts';
 import { takeoverKeepsId } from '../scenarios/takeover-keeps-id.ts';
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Drill } from './drill.ts';
 
 /** The cable between two machines is pulled while one executes what only one may. */

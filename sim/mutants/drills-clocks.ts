@@ -1,5 +1,5 @@
 /** Drills for wall clocks that are wrong, or set: PROTOCOL §4. */
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Drill } from './drill.ts';
 
 const MINUTE_MS = 60_000;

@@ -1,7 +1,7 @@
 /** Drills for disks that hang, and for logs that are damaged. */
 import { flipLog } from '../scenarios/disks.ts';
 import type { SimNode } from '../sim-node.ts';
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Drill } from './drill.ts';
 
 /** Nothing that the leader writes comes to its end, while its heartbeats go on. */

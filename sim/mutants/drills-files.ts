@@ -1,9 +1,9 @@
 /** Drills for files: copies before a result counts, and what is made again when all of them are lost. */
 import type { ModuleRecord } from '../../src/core/cell/state/state.ts';
 import type { ModuleFiles } from '../../src/core/cell/spec/types.ts';
-import { VARIES_VARIABLE } from '../behaviour.ts';
-import { bring, bundledRun } from '../bundles.ts';
-import { modulesOf } from '../stage.ts';
+import { VARIES_VARIABLE } from '../workload/behaviour.ts';
+import { bring, bundledRun } from '../workload/bundles.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Drill } from './drill.ts';
 
 const SHORT = { kind: 'ok', durationMs: 50 } as const;

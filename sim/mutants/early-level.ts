@@ -1,6 +1,6 @@
 /** A mutant beside the leader, which proposes what the leader would have to wait for: the production code stays as it is. */
 import type { NodeRuntime } from '../../src/runtime/node-runtime.ts';
-import type { Process } from '../kernel.ts';
+import type { Process } from '../kernel/kernel.ts';
 
 export const levelMutants = [
   {

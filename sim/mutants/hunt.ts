@@ -14,7 +14,7 @@ import { workDrills } from './drills-work.ts';
 import type { Hunt } from './hunts.ts';
 import { playScenario } from '../scenarios/play.ts';
 import type { Scenario } from '../scenarios/scenario.ts';
-import { Over, Stage, type StageInit } from '../stage.ts';
+import { Over, Stage, type StageInit } from '../runner/stage.ts';
 
 export const drills = {
   ...electionDrills,

@@ -2,9 +2,15 @@
 import { readFileSync } from 'node:fs';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
-import type { MainArguments, PipelineArguments } from '../arguments.ts';
-import { EXIT_OK, EXIT_PENDING, EXIT_RUN_FAILED, EXIT_USAGE, exitCodeOf } from '../exit-codes.ts';
-import { Teller } from '../teller.ts';
+import type { MainArguments, PipelineArguments } from '../runner/arguments.ts';
+import {
+  EXIT_OK,
+  EXIT_PENDING,
+  EXIT_RUN_FAILED,
+  EXIT_USAGE,
+  exitCodeOf,
+} from '../runner/exit-codes.ts';
+import { Teller } from '../runner/narrator.ts';
 import { stderr } from '../../src/terminal/standard-streams.ts';
 import { noPlace } from './no-place.ts';
 import { OwnRun, type OwnRunInit } from './own-run.ts';

@@ -1,7 +1,7 @@
 /** Does to a cluster what a script or a person wants. */
 import type { NodeId } from '../../src/core/lib/ids.ts';
 import type { Cluster } from '../cluster.ts';
-import { bothWays, type Path } from '../partitions.ts';
+import { bothWays, type Path } from '../faults/partitions.ts';
 import type { SimNode } from '../sim-node.ts';
 import type { ScriptAction, Target } from './script.ts';
 

@@ -2,7 +2,7 @@
 import { isOwnTool } from '../../src/core/cell/spec/builtin-tools.ts';
 import { filesOfParam } from '../../src/core/cell/spec/files.ts';
 import type { Json, ModuleSpec, RunSpec } from '../../src/core/cell/spec/types.ts';
-import { commandOf } from '../behaviour.ts';
+import { commandOf } from '../workload/behaviour.ts';
 import { checkDurations, durationOf, type Durations } from './durations.ts';
 
 export interface Simulated {

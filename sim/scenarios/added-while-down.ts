@@ -5,7 +5,7 @@
  * replaced long ago is no help. One of the two comes back, and all goes on. (Founding a cell beside it belongs to cells that meet.)
  */
 import type { RunSpec } from '../../src/core/cell/spec/types.ts';
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 
 function oneModule(): RunSpec {

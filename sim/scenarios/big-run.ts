@@ -1,6 +1,6 @@
 /** A run that takes about 180 KB in the log: a few of them are more than one message carries. */
 import type { ModuleSpec } from '../../src/core/cell/spec/types.ts';
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 
 const BALLAST_LENGTH = 30_000;
 

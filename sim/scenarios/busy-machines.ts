@@ -2,7 +2,7 @@
  * Machines that compile or render with all they have let a process wait for its turn, half a second at a time. Its clock goes
  * on meanwhile, so nothing that lives by a deadline is in doubt: nobody resigns for it, and no effectful module is killed.
  */
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 
 const WAITS_MS = 700;

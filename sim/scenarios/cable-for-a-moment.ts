@@ -1,5 +1,5 @@
 /** The cable between two machines is plugged in for a moment, in which they hear of each other and no more. */
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 
 export const cableForAMoment: Scenario = {

@@ -1,5 +1,5 @@
 /** A run is cancelled at a machine whose cell has just closed. In the next cell its number is that of another run. */
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 import { beginToMeet, demandOneCell, twoClusters } from './two-clusters.ts';
 

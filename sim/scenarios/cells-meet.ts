@@ -2,7 +2,7 @@
  * Two clusters that both have runs get a cable between them (PROTOCOL §10 row 22): one cluster afterwards, with every run there
  * once and none lost. The senior one vanishes in the middle first: then the junior one goes on as it was.
  */
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 import { beginToMeet, demandOneCell, twoClusters } from './two-clusters.ts';
 

@@ -1,8 +1,8 @@
 /** `npm run sim -- --scenario NAME` and `--list`. */
-import type { MainArguments } from '../arguments.ts';
-import { EXIT_OK, exitCodeOf } from '../exit-codes.ts';
+import type { MainArguments } from '../runner/arguments.ts';
+import { EXIT_OK, exitCodeOf } from '../runner/exit-codes.ts';
 import type { PageOutcome } from '../html/recording.ts';
-import { Teller } from '../teller.ts';
+import { Teller } from '../runner/narrator.ts';
 import { scenarios } from './list.ts';
 import { playScenario, type Played } from './play.ts';
 import { scenarioTable } from './table.ts';

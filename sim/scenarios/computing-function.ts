@@ -3,8 +3,8 @@
  * until it returns, and others hear nothing meanwhile. The node is there, so the function is called once, whether its node led
  * or not; a node that is gone in the middle of one is lost as ever.
  */
-import { COMPUTING_FUNCTION } from '../bundles.ts';
-import { modulesOf } from '../stage.ts';
+import { COMPUTING_FUNCTION } from '../workload/bundles.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 
 const COMPUTES_MS = 15_000;

@@ -2,7 +2,7 @@
  * The only voter's log is damaged, and somebody starts a new, empty node beside it. What nobody else has must stay: the
  * node with the damaged log neither goes over to the new one nor founds a cell of its own.
  */
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 import { flipLog } from './disks.ts';
 import type { Scenario } from './scenario.ts';
 

@@ -1,9 +1,9 @@
 /** What happens to disks in scenarios, while their node is down. Who loses what it had synced is counted as lost. */
 import { IDENTITY_FILE, listStorage } from '../../src/runtime/storage/names.ts';
 import { scanSegment } from '../../src/runtime/storage/scan.ts';
-import { imageReader } from '../disk.ts';
+import { imageReader } from '../ports/disk.ts';
 import type { SimNode } from '../sim-node.ts';
-import type { Stage } from '../stage.ts';
+import type { Stage } from '../runner/stage.ts';
 
 /** A bit in the middle of the log, long before its last frame. The node loses its power first. */
 export function flipLog(scene: Stage, node: SimNode): void {

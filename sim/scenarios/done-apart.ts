@@ -3,7 +3,7 @@
  * before it when they meet, and must not deploy again.
  */
 import { compileCondition } from '../../src/pipeline/compile/condition.ts';
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 import { demandOneCell } from './two-clusters.ts';
 

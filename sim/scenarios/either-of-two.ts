@@ -2,7 +2,7 @@
  * Two machines, of which one has the vote. It dies in the middle of a run: the other one goes on with everything. What died
  * comes back with its old log, and both are one cluster again.
  */
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 
 export const eitherOfTwo: Scenario = {

@@ -4,7 +4,7 @@
  * everything that a client was told is still there.
  */
 import { listStorage } from '../../src/runtime/storage/names.ts';
-import { imageReader } from '../disk.ts';
+import { imageReader } from '../ports/disk.ts';
 import { flipSnapshots } from './disks.ts';
 import type { Scenario } from './scenario.ts';
 

@@ -1,5 +1,5 @@
 /** The second of two machines is held up: a function computes, or a laptop sleeps. Nobody else is gone for that. */
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 
 export const heldUpStandby: Scenario = {

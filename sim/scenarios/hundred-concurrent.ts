@@ -2,7 +2,7 @@
  * More than a hundred modules run at the same moment on five machines, in eleven runs, and each is executed once. One module of
  * each run waits for all others of it.
  */
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 
 export const hundredConcurrent: Scenario = {

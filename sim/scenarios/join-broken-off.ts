@@ -3,7 +3,7 @@
  * the log that it kept, also across power losses, and starts no effectful module that the other side may be running.
  */
 import type { SimNode } from '../sim-node.ts';
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 import type { Scene } from './scene.ts';
 import { beginToMeet, demandOneCell, demandReleased, twoClusters } from './two-clusters.ts';

@@ -1,5 +1,5 @@
 /** The second of two nodes continues all runs, as it would with the new log. */
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 import { demandReleased, twoClusters } from './two-clusters.ts';
 

@@ -5,8 +5,8 @@
 import type { ModuleSpec } from '../../src/core/cell/spec/types.ts';
 import { mergeViews } from '../../src/runtime/client/views/merge-views.ts';
 import type { SimNode } from '../sim-node.ts';
-import { CHANNEL_QUEUE_BYTES_MAX } from '../network-options.ts';
-import { modulesOf } from '../stage.ts';
+import { CHANNEL_QUEUE_BYTES_MAX } from '../ports/network-options.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 import type { Scene } from './scene.ts';
 

@@ -1,5 +1,5 @@
 /** A machine that somebody said was off is switched on, and its network comes up later than Skein. */
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 
 export const lateNetwork: Scenario = {

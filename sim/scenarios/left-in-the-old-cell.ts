@@ -1,5 +1,5 @@
 /** A machine loses its cable just as its cell moves into another one. What it executes may live on for some seconds. */
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 import { beginToMeet, demandOneCell, twoClusters } from './two-clusters.ts';
 

@@ -3,7 +3,7 @@
  * is the lock here. It has one holder at a time, a later holder has a higher fence, and nobody who lost it does harm. (Locks that
  * a pipeline names itself, mutex and limit, are not there yet.)
  */
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 
 export const lockContention: Scenario = {

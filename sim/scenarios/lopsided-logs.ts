@@ -2,7 +2,7 @@
  * One follower after the other is cut off for good while clients write, so that no two logs are of the same length when the power
  * fails. The three longest hold everything that was committed on a majority of each time; the shortest come back first.
  */
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 
 export const lopsidedLogs: Scenario = {

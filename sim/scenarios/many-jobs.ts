@@ -2,7 +2,7 @@
  * The ordinary case: more than five workers, more than twenty jobs. Every module is executed exactly once, no node stands
  * idle, and the whole takes little longer than its layers do.
  */
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 
 const LAYER = 10;

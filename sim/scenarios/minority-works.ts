@@ -2,7 +2,7 @@
  * Five machines, cut in two halves. The majority goes on as it was. The minority takes new runs in a cell of its own, and keeps its
  * hands off the others; healed, all is one cluster.
  */
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 
 export const minorityWorks: Scenario = {

@@ -2,7 +2,7 @@
  * Three against two, in the middle of a run, the leader among the two. The larger side elects another one and goes on, also with
  * what the smaller side had; what was finished over there counts when they meet again, unless somebody was faster.
  */
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 
 export const networkPartition: Scenario = {

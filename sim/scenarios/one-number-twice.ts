@@ -1,5 +1,5 @@
 /** A leader is cut off with submits that nobody has agreed to; the others get other ones at the same places of their log. */
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { SimNode } from '../sim-node.ts';
 import type { Scenario } from './scenario.ts';
 

@@ -1,5 +1,5 @@
 /** A machine is cut off from its cluster and gets a cable to another one. That takes its runs in, and leaves them alone, too. */
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 import { demandOneCell, twoClusters } from './two-clusters.ts';
 

@@ -1,6 +1,6 @@
 /** Plays one scenario with one seed. */
 import type { Cluster, Violation } from '../cluster.ts';
-import { Over, type StageInit } from '../stage.ts';
+import { Over, type StageInit } from '../runner/stage.ts';
 import { Scene } from './scene.ts';
 import type { Scenario } from './scenario.ts';
 

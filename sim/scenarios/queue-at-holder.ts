@@ -4,9 +4,9 @@
  * they are long, two of them go to the other one and bring the files. Modules without files take the idle slots meanwhile.
  */
 import type { ModuleSpec } from '../../src/core/cell/spec/types.ts';
-import { LARGE_OUTPUT } from '../files.ts';
+import { LARGE_OUTPUT } from '../workload/files.ts';
 import type { SimNode } from '../sim-node.ts';
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Scene } from './scene.ts';
 import type { Scenario } from './scenario.ts';
 

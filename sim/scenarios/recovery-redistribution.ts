@@ -2,7 +2,7 @@
  * A worker dies with modules under way and comes back while much is still to be done. What it had is given to others, and what
  * is left is shared by all, the one that came back included; nothing ends twice.
  */
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 
 export const recoveryRedistribution: Scenario = {

@@ -2,9 +2,9 @@
  * A run ends while its node is alone. A second node joins and the first is lost for good; then a
  * third joins and the second is lost. The artifacts, logs and code of the run survive both.
  */
-import { bring, bundledRun } from '../bundles.ts';
+import { bring, bundledRun } from '../workload/bundles.ts';
 import { demandRepair } from '../checkers/repair.ts';
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 
 export const replacedInTurn: Scenario = {

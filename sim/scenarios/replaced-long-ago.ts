@@ -1,5 +1,5 @@
 /** A machine that was the second of two is switched on when three others have come in its place, and its network comes late. */
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 
 export const replacedLongAgo: Scenario = {

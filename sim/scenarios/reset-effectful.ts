@@ -3,7 +3,7 @@
  * and keeps it. When it stays away, its effectful modules are given to others only after the deadline at which its
  * supervisor has killed them, though the dead connection was noticed long before.
  */
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 
 export const resetEffectful: Scenario = {

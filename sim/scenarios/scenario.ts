@@ -1,6 +1,6 @@
 /** What a scenario is. */
 import type { Invariant } from '../checkers/checker.ts';
-import type { Scenery } from '../stage.ts';
+import type { Scenery } from '../runner/stage.ts';
 import type { Scene } from './scene.ts';
 
 /**

@@ -4,12 +4,12 @@ import type { MemberId, RunId } from '../../src/core/lib/ids.ts';
 import { isRunFinal, type RunRecord } from '../../src/core/cell/state/state.ts';
 
 import type { Invariant } from '../checkers/checker.ts';
-import type { Broken } from '../core-heal.ts';
+import type { Broken } from '../runner/core-heal.ts';
 import type { ExecutionRecord } from '../ledger.ts';
-import { PIPELINE_MIX } from '../pipelines.ts';
+import { PIPELINE_MIX } from '../workload/pipelines.ts';
 import type { SimNode } from '../sim-node.ts';
-import { Over, Stage } from '../stage.ts';
-import { CURIOSITY, Workload } from '../workload.ts';
+import { Over, Stage } from '../runner/stage.ts';
+import { CURIOSITY, Workload } from '../workload/workload.ts';
 
 /** Small runs of all kinds, looked at and cancelled now and then. */
 const CLIENTS = {

@@ -1,11 +1,11 @@
 /** A formed, healthy cluster to try something on: the start of every scenario. */
 import { timingProfiles, type ProfileName } from '../../src/options/timing.ts';
 import { Cluster } from '../cluster.ts';
-import { FORMATION_MS, isFormed } from '../formation.ts';
-import { WIRED, type NetworkOptions } from '../network-options.ts';
-import { PIPELINE_MIX } from '../pipelines.ts';
+import { FORMATION_MS, isFormed } from '../runner/formation.ts';
+import { WIRED, type NetworkOptions } from '../ports/network-options.ts';
+import { PIPELINE_MIX } from '../workload/pipelines.ts';
 import type { SimNode } from '../sim-node.ts';
-import { Workload } from '../workload.ts';
+import { Workload } from '../workload/workload.ts';
 
 export interface SteadyInit {
   readonly seed: string;

@@ -3,7 +3,7 @@
  * TigerBeetle's src/time.zig). A worker must not finish an effectful module that another node has begun again, a leader must
  * not plan.
  */
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 
 export const suspendedLaptop: Scenario = {

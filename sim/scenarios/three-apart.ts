@@ -1,5 +1,5 @@
 /** The switch between three machines fails, and each goes on with all runs. A store that sees two of them can tell them apart. */
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 import { demandOneCell } from './two-clusters.ts';
 

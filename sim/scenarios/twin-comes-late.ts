@@ -3,7 +3,7 @@
  * machine comes, with the twin as it was before.
  */
 import { findRun } from '../../src/core/cell/state/accessors.ts';
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 import { demandOneCell, twoClusters } from './two-clusters.ts';
 

@@ -1,5 +1,5 @@
 /** Two machines have accepted one request and become one cluster, which then moves into a third one with both runs. */
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 import { demandOneCell } from './two-clusters.ts';
 

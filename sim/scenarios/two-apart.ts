@@ -2,7 +2,7 @@
  * The cable between two machines is pulled, and both go on. What only one may execute is never executed by both; afterwards they
  * are one cluster, and what both did is there once.
  */
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 
 export const twoApart: Scenario = {

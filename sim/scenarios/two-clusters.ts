@@ -1,7 +1,7 @@
 /** Where stories of clusters that meet begin. */
 import { PREVIOUS_FILE } from '../../src/runtime/storage/names.ts';
 import type { SimNode } from '../sim-node.ts';
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Scene } from './scene.ts';
 
 export interface Side {

@@ -4,7 +4,7 @@
  * nothing new.
  */
 import type { SimNode } from '../sim-node.ts';
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 
 const QUIET_MS = 4000;

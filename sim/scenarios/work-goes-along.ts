@@ -2,7 +2,7 @@
  * The cable between two machines is pulled and plugged in again. The one that led gives way to the other one, in the middle of
  * a deployment and of a run that it took alone: neither begins again, and whoever follows there is told the end.
  */
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 import { demandOneCell } from './two-clusters.ts';
 

@@ -2,7 +2,7 @@
  * A worker is gone in the middle of what it executes. Within the time that a silent session may last, others begin its modules
  * again; a lost session is no attempt of a module, so one with a single attempt succeeds too.
  */
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 
 export const workerFailure: Scenario = {

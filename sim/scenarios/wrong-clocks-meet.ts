@@ -1,5 +1,5 @@
 /** The leader of one cluster is a month ahead. One of its modules waits for its next attempt when the other cluster takes it in. */
-import { modulesOf } from '../stage.ts';
+import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 import { demandOneCell, twoClusters } from './two-clusters.ts';
 

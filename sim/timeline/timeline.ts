@@ -5,7 +5,7 @@
 import type { CellId } from '../../src/core/lib/ids.ts';
 import type { Applied, NodeView } from '../checkers/checker.ts';
 import type { Cluster } from '../cluster.ts';
-import type { TraceLine } from '../trace.ts';
+import type { TraceLine } from '../kernel/trace.ts';
 import { ClientStory } from './clients.ts';
 import type { EventKind, Listener } from './events.ts';
 import { describeConfig, Leadership } from './leadership.ts';

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import test from 'node:test';
 import { gunzipSync, gzipSync } from 'node:zlib';
-import { imageReader } from '../../sim/disk.ts';
+import { imageReader } from '../../sim/ports/disk.ts';
 import { scenarios } from '../../sim/scenarios/list.ts';
 import { playScenario } from '../../sim/scenarios/play.ts';
 import { apply, skip } from '../../src/core/cell/cell.ts';

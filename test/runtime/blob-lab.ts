@@ -7,7 +7,7 @@ import type { BlobMessage } from '../../src/protocol/blob-codec.ts';
 import { cidOf } from '../../src/protocol/cid.ts';
 import { BLOB_CHUNK_BYTES } from '../../src/protocol/limits.ts';
 import type { SimNode } from '../../sim/sim-node.ts';
-import { Stage, type Scenery } from '../../sim/stage.ts';
+import { Stage, type Scenery } from '../../sim/runner/stage.ts';
 
 export const MIB = 1024 * 1024;
 

@@ -1,7 +1,7 @@
 /** Goal: what this node's disk holds of a cell is dropped as a whole and does not come back; a disk that recovers may lead again. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { SimDisk, type DiskFault, type DiskOperation } from '../../sim/disk.ts';
+import { SimDisk, type DiskFault, type DiskOperation } from '../../sim/ports/disk.ts';
 import { CellHost } from '../../src/runtime/cell-host.ts';
 import { recoverLog } from '../../src/runtime/storage/recover.ts';
 import { FakeContext } from './fake-context.ts';

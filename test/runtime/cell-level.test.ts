@@ -7,7 +7,7 @@ import type { Command } from '../../src/core/cell/spec/types.ts';
 import { CellLevel } from '../../src/runtime/leader/cell-level.ts';
 import type { ProposalDone } from '../../src/runtime/member/proposals.ts';
 import type { Replica } from '../../src/runtime/member/replica.ts';
-import { Stage } from '../../sim/stage.ts';
+import { Stage } from '../../sim/runner/stage.ts';
 import { TestCell } from '../core/cell/cells.ts';
 import { FakeContext } from './fake-context.ts';
 

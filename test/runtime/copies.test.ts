@@ -16,7 +16,7 @@ import {
 } from '../../src/runtime/blobs/limits.ts';
 import { RuntimeNodeApi } from '../../src/runtime/node-api.ts';
 import type { SimNode } from '../../sim/sim-node.ts';
-import { modulesOf, Stage } from '../../sim/stage.ts';
+import { modulesOf, Stage } from '../../sim/runner/stage.ts';
 import { within } from './within.ts';
 
 interface File {

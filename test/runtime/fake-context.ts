@@ -10,7 +10,7 @@ import type { WorkMessage } from '../../src/protocol/messages.ts';
 import { decodeWork } from '../../src/protocol/work-codec.ts';
 import { NodeContext } from '../../src/runtime/context.ts';
 import type { StorageTuning, Timing } from '../../src/runtime/init.ts';
-import { Kernel, Process } from '../../sim/kernel.ts';
+import { Kernel, Process } from '../../sim/kernel/kernel.ts';
 import type { Clock } from '../../src/ports/clock.ts';
 import type { Compressor } from '../../src/ports/compressor.ts';
 import type { Disk } from '../../src/ports/disk.ts';

@@ -4,7 +4,7 @@ import test from 'node:test';
 import { isSkeinError } from '../../src/errors.ts';
 import { PART_KEPT_MS, RECENT_MS, SWEEP_EVERY_MS } from '../../src/runtime/blobs/limits.ts';
 import type { SimNode } from '../../sim/sim-node.ts';
-import { modulesOf } from '../../sim/stage.ts';
+import { modulesOf } from '../../sim/runner/stage.ts';
 import type { RunRecord } from '../../src/core/cell/state/state.ts';
 import type { ModuleFiles } from '../../src/core/cell/spec/types.ts';
 import { file, Lab, MIB } from './blob-lab.ts';

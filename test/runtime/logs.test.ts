@@ -12,9 +12,9 @@ import type { LogEvent, LogOptions } from '../../src/runtime/api.ts';
 import { LogFollower } from '../../src/runtime/logs/follower.ts';
 import type { ExecutionLog } from '../../src/runtime/logs/view.ts';
 import { partOfTail, placeInBlob, wholeCharacters } from '../../src/runtime/logs/stored.ts';
-import type { Behaviour } from '../../sim/behaviour.ts';
+import type { Behaviour } from '../../sim/workload/behaviour.ts';
 import type { SimNode } from '../../sim/sim-node.ts';
-import { modulesOf, Stage } from '../../sim/stage.ts';
+import { modulesOf, Stage } from '../../sim/runner/stage.ts';
 import { FakeContext } from './fake-context.ts';
 
 // ── Places ───────────────────────────────────────────────────────────────────────────────────────────────────────

@@ -6,10 +6,10 @@ import { SkeinError } from '../../src/errors.ts';
 import type { ClusterStatus } from '../../src/runtime/api.ts';
 import { REPAIR_BYTES_PER_SECOND } from '../../src/runtime/blobs/limits.ts';
 import { RuntimeNodeApi } from '../../src/runtime/node-api.ts';
-import { LARGE_BYTES, LARGE_OUTPUT } from '../../sim/files.ts';
+import { LARGE_BYTES, LARGE_OUTPUT } from '../../sim/workload/files.ts';
 import { Scene } from '../../sim/scenarios/scene.ts';
 import type { SimNode } from '../../sim/sim-node.ts';
-import { modulesOf, type Scenery } from '../../sim/stage.ts';
+import { modulesOf, type Scenery } from '../../sim/runner/stage.ts';
 
 class Lab extends Scene {
   readonly first: SimNode;

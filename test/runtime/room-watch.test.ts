@@ -1,8 +1,8 @@
 /** Goal: a disk without room takes no modules and says so, once; whoever fills it ends only when the log finds no room. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { SimDisk } from '../../sim/disk.ts';
-import { Prng } from '../../sim/prng.ts';
+import { SimDisk } from '../../sim/ports/disk.ts';
+import { Prng } from '../../sim/kernel/prng.ts';
 import type { DiskRoom } from '../../src/ports/disk.ts';
 import { RoomWatch } from '../../src/runtime/worker/room-watch.ts';
 import { FakeContext } from './fake-context.ts';

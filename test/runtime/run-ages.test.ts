@@ -4,8 +4,8 @@ import test from 'node:test';
 import { cellId } from '../../src/core/lib/ids.ts';
 import type { Clock } from '../../src/ports/clock.ts';
 import { RunAges } from '../../src/runtime/member/run-ages.ts';
-import { Prng } from '../../sim/prng.ts';
-import { SimDisk } from '../../sim/disk.ts';
+import { Prng } from '../../sim/kernel/prng.ts';
+import { SimDisk } from '../../sim/ports/disk.ts';
 import { FakeContext } from './fake-context.ts';
 
 const [MINUTE_MS, HOUR_MS, DAY_MS] = [60_000, 3_600_000, 86_400_000];

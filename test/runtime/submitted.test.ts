@@ -9,7 +9,7 @@ import { isSkeinError } from '../../src/errors.ts';
 import { cidOf } from '../../src/protocol/cid.ts';
 import { encodeTree } from '../../src/protocol/tree-codec.ts';
 import type { SimNode } from '../../sim/sim-node.ts';
-import { modulesOf, Stage } from '../../sim/stage.ts';
+import { modulesOf, Stage } from '../../sim/runner/stage.ts';
 
 const takes: Partial<ModuleSpec> = {
   files: { inputs: [{ variable: 'SRC', param: 'src' }], outputs: [] },

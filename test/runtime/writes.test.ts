@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { leaderOf, steadyCluster } from '../../sim/scenarios/steady.ts';
 import type { SimNode } from '../../sim/sim-node.ts';
-import { Stage } from '../../sim/stage.ts';
+import { Stage } from '../../sim/runner/stage.ts';
 import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import { isSkeinError } from '../../src/errors.ts';
 import { RuntimeNodeApi } from '../../src/runtime/node-api.ts';

@@ -1,7 +1,7 @@
 /** Goal: a cluster with a wrong clock in it shows the right times, and that machine says so. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { Stage } from '../../sim/stage.ts';
+import { Stage } from '../../sim/runner/stage.ts';
 import type { SimNode } from '../../sim/sim-node.ts';
 
 const DAY_MS = 86_400_000;

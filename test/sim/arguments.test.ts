@@ -1,7 +1,7 @@
 /** Goal: a mistyped command line is refused with what was meant. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { parseArguments, USAGE } from '../../sim/arguments.ts';
+import { parseArguments, USAGE } from '../../sim/runner/arguments.ts';
 
 test('defaults, and every form of an option', () => {
   const args = parseArguments([]);

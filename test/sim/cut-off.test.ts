@@ -4,7 +4,7 @@ import test from 'node:test';
 import type { Json } from '../../src/core/cell/spec/types.ts';
 import { RuntimeNodeApi } from '../../src/runtime/node-api.ts';
 import type { SimNode } from '../../sim/sim-node.ts';
-import { modulesOf, Stage } from '../../sim/stage.ts';
+import { modulesOf, Stage } from '../../sim/runner/stage.ts';
 
 /** Connections are taken for alive for so long after a cut, as with libp2p's pings. */
 const NOTICED_MS = 10_000;

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
-import { imageReader, SimDisk, type DiskFault, type DiskOperation } from '../../sim/disk.ts';
-import { Kernel, Process } from '../../sim/kernel.ts';
-import { Prng } from '../../sim/prng.ts';
+import { imageReader, SimDisk, type DiskFault, type DiskOperation } from '../../sim/ports/disk.ts';
+import { Kernel, Process } from '../../sim/kernel/kernel.ts';
+import { Prng } from '../../sim/kernel/prng.ts';
 import type { DiskDone } from '../../src/ports/disk.ts';
 import { bytes, diskConformance, text } from '../conformance/disk.ts';
 

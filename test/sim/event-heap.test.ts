@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import fc from 'fast-check';
-import { EventHeap, type Ordered } from '../../sim/event-heap.ts';
+import { EventHeap, type Ordered } from '../../sim/kernel/event-heap.ts';
 
 test('events leave by time, then in the order in which they were scheduled', () => {
   const step = fc.oneof(

@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Cluster } from '../../sim/cluster.ts';
-import { canLose } from '../../sim/core-heal.ts';
-import { NO_FAULTS, type FaultMix } from '../../sim/faults.ts';
-import { made } from '../../sim/files.ts';
-import { FaultInjector } from '../../sim/injector.ts';
-import { drawOptions } from '../../sim/options.ts';
-import { PARTITION_SHAPES } from '../../sim/partitions.ts';
-import { Simulation } from '../../sim/run.ts';
+import { canLose } from '../../sim/runner/core-heal.ts';
+import { NO_FAULTS, type FaultMix } from '../../sim/faults/faults.ts';
+import { made } from '../../sim/workload/files.ts';
+import { FaultInjector } from '../../sim/faults/injector.ts';
+import { drawOptions } from '../../sim/runner/options.ts';
+import { PARTITION_SHAPES } from '../../sim/faults/partitions.ts';
+import { Simulation } from '../../sim/runner/run.ts';
 import type { SimNode } from '../../sim/sim-node.ts';
 import { busyWorkload, steadyCluster } from '../../sim/scenarios/steady.ts';
 

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { timingProfiles } from '../../src/options/timing.ts';
 import { Cluster } from '../../sim/cluster.ts';
-import { isFormed } from '../../sim/formation.ts';
-import { WIRED } from '../../sim/network-options.ts';
+import { isFormed } from '../../sim/runner/formation.ts';
+import { WIRED } from '../../sim/ports/network-options.ts';
 import type { SimNode } from '../../sim/sim-node.ts';
 
 test('a node that hears of a cell while it writes its own one is never in both', () => {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
-import { Kernel, Process } from '../../sim/kernel.ts';
-import { EXACT_CLOCK, MachineClock, WALL_EPOCH_MS } from '../../sim/machine-clock.ts';
-import { Prng } from '../../sim/prng.ts';
+import { Kernel, Process } from '../../sim/kernel/kernel.ts';
+import { EXACT_CLOCK, MachineClock, WALL_EPOCH_MS } from '../../sim/kernel/machine-clock.ts';
+import { Prng } from '../../sim/kernel/prng.ts';
 import { clockConformance } from '../conformance/clock.ts';
 
 clockConformance('simulated', () => {

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { nodeId, type NodeId } from '../../src/core/lib/ids.ts';
 import type { Channel } from '../../src/ports/transport.ts';
-import { Kernel, Process } from '../../sim/kernel.ts';
-import { Network } from '../../sim/network.ts';
-import { WIRED, type NetworkOptions } from '../../sim/network-options.ts';
-import { Prng } from '../../sim/prng.ts';
-import type { SimTransport } from '../../sim/transport.ts';
+import { Kernel, Process } from '../../sim/kernel/kernel.ts';
+import { Network } from '../../sim/ports/network.ts';
+import { WIRED, type NetworkOptions } from '../../sim/ports/network-options.ts';
+import { Prng } from '../../sim/kernel/prng.ts';
+import type { SimTransport } from '../../sim/ports/transport.ts';
 
 const names = ['a', 'b', 'c', 'd'].map(nodeId) as [NodeId, NodeId, NodeId, NodeId];
 const [a, b, c] = names;

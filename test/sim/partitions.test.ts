@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import fc from 'fast-check';
 import { nodeId, type NodeId } from '../../src/core/lib/ids.ts';
-import { drawPaths, PARTITION_SHAPES, type PartitionShape } from '../../sim/partitions.ts';
-import { Prng } from '../../sim/prng.ts';
+import { drawPaths, PARTITION_SHAPES, type PartitionShape } from '../../sim/faults/partitions.ts';
+import { Prng } from '../../sim/kernel/prng.ts';
 
 function ids(count: number): NodeId[] {
   return Array.from({ length: count }, (_, i) => nodeId(`n${i}`));

@@ -7,7 +7,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import test from 'node:test';
-import { parseArguments } from '../../sim/arguments.ts';
+import { parseArguments } from '../../sim/runner/arguments.ts';
 import { mutants } from '../../sim/mutants/list.ts';
 import { runScenario } from '../../sim/scenarios/command.ts';
 import { scenarioNamed, scenarios } from '../../sim/scenarios/list.ts';

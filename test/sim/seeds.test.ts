@@ -6,9 +6,9 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import test from 'node:test';
-import { parseArguments } from '../../sim/arguments.ts';
-import { exitCodeOf } from '../../sim/exit-codes.ts';
-import { simulate } from '../../sim/run.ts';
+import { parseArguments } from '../../sim/runner/arguments.ts';
+import { exitCodeOf } from '../../sim/runner/exit-codes.ts';
+import { simulate } from '../../sim/runner/run.ts';
 
 interface CorpusSeed {
   readonly seed: string;

@@ -1,12 +1,12 @@
 /** Files over time: rot, writes and small disks happen to whoever has files, and a module that moves goes on from its checkpoint. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { NO_FAULTS, type FaultMix } from '../../sim/faults.ts';
-import { isAtHand, isWrong, made } from '../../sim/files.ts';
-import { FaultInjector } from '../../sim/injector.ts';
+import { NO_FAULTS, type FaultMix } from '../../sim/faults/faults.ts';
+import { isAtHand, isWrong, made } from '../../sim/workload/files.ts';
+import { FaultInjector } from '../../sim/faults/injector.ts';
 import { steadyCluster } from '../../sim/scenarios/steady.ts';
 import type { SimNode } from '../../sim/sim-node.ts';
-import { modulesOf, Stage } from '../../sim/stage.ts';
+import { modulesOf, Stage } from '../../sim/runner/stage.ts';
 
 const WINDOW_MS = 10_000;
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { quietTraffic } from '../../sim/scenarios/traffic.ts';
-import { modulesOf, Stage } from '../../sim/stage.ts';
+import { modulesOf, Stage } from '../../sim/runner/stage.ts';
 
 const pinned = [
   {

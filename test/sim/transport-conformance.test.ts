@@ -1,10 +1,10 @@
 /** The simulated transport keeps the same contract as the real one. */
 import assert from 'node:assert/strict';
 import { nodeId } from '../../src/core/lib/ids.ts';
-import { Kernel, Process } from '../../sim/kernel.ts';
-import { Network } from '../../sim/network.ts';
-import { WIRED, type NetworkOptions } from '../../sim/network-options.ts';
-import { Prng } from '../../sim/prng.ts';
+import { Kernel, Process } from '../../sim/kernel/kernel.ts';
+import { Network } from '../../sim/ports/network.ts';
+import { WIRED, type NetworkOptions } from '../../sim/ports/network-options.ts';
+import { Prng } from '../../sim/kernel/prng.ts';
 import {
   transportConformance,
   type ConformanceNode,

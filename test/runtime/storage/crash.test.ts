@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { Prng } from '../../../sim/prng.ts';
+import { Prng } from '../../../sim/kernel/prng.ts';
 import type { Entry, HardState, SnapshotMeta } from '../../../src/core/raft/types.ts';
 import type { LogBatch } from '../../../src/runtime/storage/frame-queue.ts';
 import type { Recovered } from '../../../src/runtime/storage/recover.ts';

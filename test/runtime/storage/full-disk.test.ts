@@ -1,8 +1,8 @@
 /** A full disk: whoever fills it takes every byte that is given back, so only what is written over old bytes finds room. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { Prng } from '../../../sim/prng.ts';
-import type { DiskFault, DiskOperation } from '../../../sim/disk.ts';
+import { Prng } from '../../../sim/kernel/prng.ts';
+import type { DiskFault, DiskOperation } from '../../../sim/ports/disk.ts';
 import { nodeId } from '../../../src/core/lib/ids.ts';
 import { DiskGuard } from '../../../src/runtime/storage/disk-guard.ts';
 import { readIdentity, writeIdentity } from '../../../src/runtime/storage/identity.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
-import { imageReader } from '../../../sim/disk.ts';
+import { imageReader } from '../../../sim/ports/disk.ts';
 import { isSkeinError } from '../../../src/errors.ts';
 import { writeU32 } from '../../../src/protocol/bytes.ts';
 import { crc32c } from '../../../src/runtime/storage/crc.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { imageReader } from '../../../sim/disk.ts';
+import { imageReader } from '../../../sim/ports/disk.ts';
 import { isSkeinError } from '../../../src/errors.ts';
 import { nodeId, type CellId } from '../../../src/core/lib/ids.ts';
 import { DiskGuard } from '../../../src/runtime/storage/disk-guard.ts';

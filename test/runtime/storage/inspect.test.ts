@@ -1,7 +1,7 @@
 /** Goal: whatever happens to the files of a log with accepted runs, its node neither deletes it nor begins without it. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { imageReader } from '../../../sim/disk.ts';
+import { imageReader } from '../../../sim/ports/disk.ts';
 import { SNAPSHOT_FORMAT } from '../../../src/core/cell/spec/limits.ts';
 import { nodeId } from '../../../src/core/lib/ids.ts';
 import type { Plain } from '../../../src/core/lib/plain.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { FRAME_ENTRIES_BYTES } from '../../../src/runtime/storage/frame.ts';
-import type { DiskFault, DiskOperation } from '../../../sim/disk.ts';
+import type { DiskFault, DiskOperation } from '../../../sim/ports/disk.ts';
 import { command, commands, LogNode, meta, noVote, sameEntries, stateAt, vote } from './support.ts';
 
 test('an empty disk is an empty log', () => {

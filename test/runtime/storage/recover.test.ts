@@ -4,7 +4,7 @@ import { recoverLog, type Recovered } from '../../../src/runtime/storage/recover
 import { FRAME_HEADER_BYTES, readHeader } from '../../../src/runtime/storage/frame.ts';
 import { LogStore } from '../../../src/runtime/storage/log-store.ts';
 import { segmentFile, snapshotFile } from '../../../src/runtime/storage/names.ts';
-import { imageReader } from '../../../sim/disk.ts';
+import { imageReader } from '../../../sim/ports/disk.ts';
 import { command, commands, LogNode, meta, sameEntries, vote } from './support.ts';
 
 type Files = Map<string, Uint8Array>;

@@ -5,9 +5,9 @@ import {
   type CrashOptions,
   type DiskFault,
   type DiskOperation,
-} from '../../../sim/disk.ts';
-import { Kernel, Process } from '../../../sim/kernel.ts';
-import { Prng } from '../../../sim/prng.ts';
+} from '../../../sim/ports/disk.ts';
+import { Kernel, Process } from '../../../sim/kernel/kernel.ts';
+import { Prng } from '../../../sim/kernel/prng.ts';
 import type { MemberId } from '../../../src/core/lib/ids.ts';
 import type { Config, Entry, HardState, SnapshotMeta } from '../../../src/core/raft/types.ts';
 import type { SkeinError } from '../../../src/errors.ts';

@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { build } from 'esbuild';
-import { simulate } from '../../../sim/run.ts';
+import { simulate } from '../../../sim/runner/run.ts';
 import { findChromium, startChromium } from '../html/support/chromium.ts';
 
 const chromium = findChromium();

@@ -19,7 +19,7 @@ import type {
   Role,
   SnapshotMeta,
 } from '../../../src/core/raft/types.ts';
-import { BlobShelf } from '../../../sim/blob-store.ts';
+import { BlobShelf } from '../../../sim/ports/blob-store.ts';
 import { ClockRecord, type Conditions } from '../../../sim/checkers/clocks.ts';
 import type { NodeView, RaftView, ReplicaView, Report } from '../../../sim/checkers/checker.ts';
 import type { SyncedLog } from '../../../sim/synced-log.ts';

@@ -6,7 +6,7 @@ import type { FilesRef, RunPhase } from '../../../src/core/cell/spec/types.ts';
 import { cellId, type RunId } from '../../../src/core/lib/ids.ts';
 import { encodeTree } from '../../../src/protocol/tree-codec.ts';
 import { HousekeepingChecker } from '../../../sim/checkers/housekeeping.ts';
-import { made } from '../../../sim/files.ts';
+import { made } from '../../../sim/workload/files.ts';
 import { CELL, entry, FakeNode, Reports } from './fakes.ts';
 
 class Story {

@@ -1,7 +1,7 @@
 /** The clients for tests with real processes, at nodes that are a few lines of code: one that is right and one that forgets. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { Prng } from '../../../sim/prng.ts';
+import { Prng } from '../../../sim/kernel/prng.ts';
 import { BusyClients } from '../../../sim/history/busy-clients.ts';
 import { checkHistory, type HistoryVerdict } from '../../../sim/history/check-history.ts';
 import { operationsOf } from '../../../sim/history/events.ts';

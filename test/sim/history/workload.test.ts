@@ -9,10 +9,10 @@ import {
   type ClientOperation,
   type HistoryEvent,
 } from '../../../sim/history/events.ts';
-import { bothWays } from '../../../sim/partitions.ts';
-import { PIPELINE_MIX } from '../../../sim/pipelines.ts';
+import { bothWays } from '../../../sim/faults/partitions.ts';
+import { PIPELINE_MIX } from '../../../sim/workload/pipelines.ts';
 import { leaderOf, steadyCluster } from '../../../sim/scenarios/steady.ts';
-import { CURIOSITY, Workload } from '../../../sim/workload.ts';
+import { CURIOSITY, Workload } from '../../../sim/workload/workload.ts';
 
 function busy(seed: string): { readonly cluster: Cluster; readonly workload: Workload } {
   const cluster = steadyCluster({ seed, nodes: 3 });

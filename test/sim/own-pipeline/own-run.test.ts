@@ -4,8 +4,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import test, { type TestContext } from 'node:test';
-import { parseArguments } from '../../../sim/arguments.ts';
-import { EXIT_OK, EXIT_PENDING, EXIT_USAGE } from '../../../sim/exit-codes.ts';
+import { parseArguments } from '../../../sim/runner/arguments.ts';
+import { EXIT_OK, EXIT_PENDING, EXIT_USAGE } from '../../../sim/runner/exit-codes.ts';
 import { runPipeline } from '../../../sim/own-pipeline/main.ts';
 import { cidOf } from '../../../src/protocol/cid.ts';
 

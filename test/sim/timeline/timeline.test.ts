@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Recording } from '../../../sim/html/recording.ts';
-import { drawOptions, type SimArguments } from '../../../sim/options.ts';
-import { Simulation, simulate } from '../../../sim/run.ts';
+import { drawOptions, type SimArguments } from '../../../sim/runner/options.ts';
+import { Simulation, simulate } from '../../../sim/runner/run.ts';
 import { steadyCluster, busyWorkload, leaderOf } from '../../../sim/scenarios/steady.ts';
 import type { TimelineEvent } from '../../../sim/timeline/events.ts';
 import { formatEvent, LastEvents } from '../../../sim/timeline/format.ts';

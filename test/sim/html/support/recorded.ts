@@ -2,8 +2,8 @@
 import type { Cluster } from '../../../../sim/cluster.ts';
 import type { ReplayData } from '../../../../sim/html/data.ts';
 import { Recording } from '../../../../sim/html/recording.ts';
-import { drawOptions } from '../../../../sim/options.ts';
-import { Simulation } from '../../../../sim/run.ts';
+import { drawOptions } from '../../../../sim/runner/options.ts';
+import { Simulation } from '../../../../sim/runner/run.ts';
 import { Timeline } from '../../../../sim/timeline/timeline.ts';
 
 export interface Recorded {

@@ -1,0 +1,153 @@
+/** Injects the faults of a mix into a cluster, each kind on its own clock, and counts what it did. */
+import { BlobFaults } from './blob-faults.ts';
+import { CellFaults } from './cell-faults.ts';
+import type { Cluster } from '../cluster.ts';
+import { DiskDamage } from './disk-damage.ts';
+import { DiskFaults } from './disk-faults.ts';
+import { RETRY_MS_MAX, type FaultMix } from './faults.ts';
+import { MachineFaults } from './machine-faults.ts';
+import { MembershipFaults } from './membership-faults.ts';
+import type { PartingMix } from './split-brain.ts';
+import { drawPaths } from './partitions.ts';
+import type { Prng } from '../kernel/prng.ts';
+import { startResending } from './resending.ts';
+
+/** The first fault of each kind comes within this share of the time, so that every kind really happens. */
+const FIRST_WITHIN = 0.6;
+/** The mean time before a fault that is not possible at the moment is tried again. */
+const AGAIN_MS = RETRY_MS_MAX / 1.5;
+
+/** What every kind of fault needs to happen. */
+export interface FaultBench {
+  readonly cluster: Cluster;
+  readonly mix: FaultMix;
+  readonly random: Prng;
+  /** Runs `action` later, unless the faults have stopped by then: what is broken at that moment stays so. */
+  after(delayMs: number, action: () => void): void;
+  count(kind: string): void;
+  /** How long there will still be faults, virtual ms. */
+  remainingMs(): number;
+}
+
+/**
+ * The result of one attempt to inject a fault.
+ * - `true`: it happened.
+ * - `false`: it had an occasion and has not happened yet. The attempt is repeated.
+ * - `nothing`: it had no occasion, because no suitable node or file was there. The attempt is repeated.
+ * - An object: it is armed, and counts itself when it happens. `hadOccasion` reports whether its trigger has occurred.
+ */
+export type Injection = boolean | 'nothing' | { readonly hadOccasion: () => boolean };
+
+/** One kind: how often on average, and what it does. `inject` says whether it could. */
+export interface FaultKind {
+  readonly name: string;
+  /** 0 = never. */
+  readonly everyMs: number;
+  readonly inject: () => Injection;
+}
+
+export class FaultInjector implements FaultBench {
+  /** How often each kind happened; every kind that is switched on is there from the start, with 0. */
+  readonly figures: Record<string, number> = {};
+  readonly cluster: Cluster;
+  readonly mix: FaultMix;
+  readonly random: Prng;
+  readonly #machines: MachineFaults;
+  /** The results of all attempts, for each kind that is switched on, until it has happened. */
+  readonly #attempts = new Map<string, Set<Injection>>();
+  #stopped = false;
+  #endsAt = 0;
+
+  constructor(cluster: Cluster, mix: FaultMix, random: Prng) {
+    this.cluster = cluster;
+    this.mix = mix;
+    this.random = random;
+    this.#machines = new MachineFaults(this);
+  }
+
+  /** @param windowMs for how long there will be faults. */
+  start(windowMs: number, parting?: PartingMix): void {
+    this.#endsAt = this.cluster.kernel.now + windowMs;
+    this.#machines.setClocks();
+    const partitions: FaultKind = {
+      name: 'partitions',
+      everyMs: this.mix.partitionEveryMs,
+      inject: () => this.#partition(),
+    };
+    const cells = parting === undefined ? undefined : new CellFaults(this, parting);
+    cells?.start();
+    startResending(this);
+    const others = [
+      ...new DiskFaults(this).kinds(),
+      ...new DiskDamage(this).kinds(),
+      ...new MembershipFaults(this).kinds(),
+      ...new BlobFaults(this).kinds(),
+      ...(cells?.kinds() ?? []),
+    ];
+    for (const kind of [partitions, ...this.#machines.kinds(), ...others])
+      if (kind.everyMs > 0) this.#repeat(kind, windowMs);
+  }
+
+  /** No further fault, and none that is under way ends by itself: whatever is broken stays so until somebody heals it. */
+  stop(): void {
+    this.#stopped = true;
+  }
+
+  /** Returns the kinds that are switched on and never happened, though they had an occasion or were never even tried. */
+  neverFired(): string[] {
+    const isMissed = (attempts: ReadonlySet<Injection>): boolean =>
+      attempts.size === 0 ||
+      [...attempts].some((one) => (typeof one === 'object' ? one.hadOccasion() : one === false));
+    return [...this.#attempts]
+      .filter(([kind, attempts]) => this.figures[kind] === 0 && isMissed(attempts))
+      .map(([kind]) => kind);
+  }
+
+  after(delayMs: number, action: () => void): void {
+    this.cluster.kernel.after(delayMs, undefined, () => {
+      if (!this.#stopped) action();
+    });
+  }
+
+  count(kind: string): void {
+    this.figures[kind] = (this.figures[kind] ?? 0) + 1;
+  }
+
+  remainingMs(): number {
+    return Math.max(0, this.#endsAt - this.cluster.kernel.now);
+  }
+
+  #repeat({ name, everyMs, inject }: FaultKind, windowMs: number): void {
+    const random = this.random.fork(name);
+    const attempts = new Set<Injection>();
+    this.#attempts.set(name, attempts);
+    this.figures[name] = 0;
+    const next = (delayMs: number): void =>
+      this.after(delayMs, () => {
+        const done = inject();
+        if (this.figures[name] === 0) attempts.add(done);
+        if (done === false || done === 'nothing') return next(random.between(0.5, 1.5) * AGAIN_MS);
+        if (done === true) this.count(name);
+        next(random.exponential(everyMs));
+      });
+    next(Math.min(random.exponential(everyMs), random.between(0, FIRST_WITHIN * windowMs)));
+  }
+
+  #partition(): boolean {
+    const { network, nodes } = this.cluster;
+    const shape = this.random.pick(this.mix.partitionShapes);
+    const ids = nodes.map(({ id }) => id);
+    const paths = drawPaths(shape, ids, this.cluster.leader()?.id, this.random);
+    this.count(`cut-${shape}`);
+    this.cluster.line(
+      'world',
+      `cut (${shape}): ${paths.map(([from, to]) => `${from}→${to}`).join(' ')}`,
+    );
+    for (const [from, to] of paths) network.cut(from, to);
+    this.after(this.random.exponential(this.mix.partitionMeanMs), () => {
+      this.cluster.line('world', `healed (${shape})`);
+      for (const [from, to] of paths) network.heal(from, to);
+    });
+    return true;
+  }
+}

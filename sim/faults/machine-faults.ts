@@ -1,0 +1,157 @@
+/** What happens to machines: they crash, stop for a while, sleep, are slow, and their clocks are wrong. */
+import type { CrashKind } from '../cluster.ts';
+import type { FaultBench, FaultKind, Injection } from './injector.ts';
+import type { SimNode } from '../sim-node.ts';
+
+/** A crash that waits for a write in progress does not wait longer. */
+const WRITE_WAIT_MS = 2000;
+
+export class MachineFaults {
+  readonly #bench: FaultBench;
+
+  constructor(bench: FaultBench) {
+    this.#bench = bench;
+  }
+
+  kinds(): FaultKind[] {
+    const { mix } = this.#bench;
+    return [
+      { name: 'crashes', everyMs: mix.crashEveryMs, inject: () => this.#crash() },
+      { name: 'pauses', everyMs: mix.pauseEveryMs, inject: () => this.#pause() },
+      { name: 'suspends', everyMs: mix.suspendEveryMs, inject: () => this.#suspend() },
+      { name: 'slowdowns', everyMs: mix.slowEveryMs, inject: () => this.#slow() },
+      { name: 'lacks', everyMs: mix.lackEveryMs, inject: () => this.#lack() },
+      {
+        name: 'supervisorLosses',
+        everyMs: mix.supervisorLostEveryMs,
+        inject: () => this.#loseSupervisor(),
+      },
+      { name: 'clockJumps', everyMs: mix.clockJumpEveryMs, inject: () => this.#jump() },
+    ];
+  }
+
+  /** How wrong each machine's clocks are from the start. */
+  setClocks(): void {
+    const { cluster, mix, random } = this.#bench;
+    const clocks = random.fork('clocks');
+    for (const node of cluster.nodes) {
+      if (mix.clockDrift > 0) {
+        cluster.setClockRate(node, 1 + clocks.between(-mix.clockDrift, mix.clockDrift));
+        this.#bench.count('clockDrifts');
+      }
+      if (mix.clockOffsetMs > 0) {
+        cluster.setWallClock(node, clocks.between(-mix.clockOffsetMs, mix.clockOffsetMs));
+        this.#bench.count('clockOffsets');
+      }
+    }
+  }
+
+  /** Of a node that executes something: elsewhere nobody would notice. */
+  #loseSupervisor(): Injection {
+    const { cluster, random } = this.#bench;
+    const busy = cluster.up().filter(({ incarnation }) => incarnation?.executor.hasProcesses);
+    if (busy.length === 0) return 'nothing';
+    const node = random.pick(busy);
+    cluster.line(node.name, 'its supervisor is killed');
+    node.incarnation?.executor.supervisorDied();
+    return true;
+  }
+
+  #jump(): boolean {
+    const { cluster, mix, random } = this.#bench;
+    cluster.setWallClock(random.pick(cluster.nodes), random.between(-1, 1) * mix.clockJumpMaxMs);
+    return true;
+  }
+
+  #crash(): Injection {
+    const { cluster, mix, random } = this.#bench;
+    const alive = cluster.nodes.filter((node) => node.state !== 'down');
+    if (alive.length === 0) return 'nothing';
+    const kind: CrashKind = random.chance(mix.powerLossRate) ? 'power' : 'process';
+    if (!random.chance(mix.blackoutRate)) {
+      this.#crashSoon(random.pick(alive), kind);
+      return true;
+    }
+    this.#bench.count(kind === 'power' ? 'blackouts' : 'killedAll');
+    for (const node of alive) this.#crashOne(node, kind);
+    return true;
+  }
+
+  /** Half of them wait for the worst moment: while something is being written. */
+  #crashSoon(node: SimNode, kind: CrashKind): void {
+    const { mix, random } = this.#bench;
+    if (random.chance(0.5)) {
+      this.#crashOne(node, kind);
+      return;
+    }
+    const { boot } = node;
+    const crash = (): void => {
+      if (node.boot === boot) this.#crashOne(node, kind);
+    };
+    node.onDiskWrite = () => {
+      node.onDiskWrite = undefined;
+      this.#bench.after(random.exponential(mix.diskMeanMs), crash);
+    };
+    this.#bench.after(WRITE_WAIT_MS, crash);
+  }
+
+  #crashOne(node: SimNode, kind: CrashKind): void {
+    const { cluster, mix, random } = this.#bench;
+    if (node.state === 'down') return;
+    node.onDiskWrite = undefined;
+    this.#bench.count(kind === 'power' ? 'powerLosses' : 'kills');
+    cluster.crashNode(node, kind);
+    this.#bench.after(random.exponential(mix.downMeanMs), () => {
+      if (node.state === 'down') cluster.bootNode(node);
+    });
+  }
+
+  #pause(): Injection {
+    return this.#stopFor(this.#bench.mix.pauseMeanMs, (node) =>
+      this.#bench.cluster.pauseNode(node),
+    );
+  }
+
+  #suspend(): Injection {
+    return this.#stopFor(this.#bench.mix.suspendMeanMs, (node) =>
+      this.#bench.cluster.suspendNode(node),
+    );
+  }
+
+  #stopFor(meanMs: number, stop: (node: SimNode) => void): Injection {
+    const { cluster, random } = this.#bench;
+    const up = cluster.up();
+    if (up.length === 0) return 'nothing';
+    const node = random.pick(up);
+    const { boot } = node;
+    stop(node);
+    this.#bench.after(random.exponential(meanMs), () => {
+      if (node.boot === boot) cluster.resumeNode(node);
+    });
+    return true;
+  }
+
+  /** A mounted folder, a device, a login: modules fail there at once. */
+  #lack(): Injection {
+    const { cluster, mix, random } = this.#bench;
+    const node = random.pick(cluster.nodes);
+    if (node.lacksSomething) return 'nothing';
+    node.lacksSomething = true;
+    cluster.line(node.name, 'lacks something: modules fail there');
+    this.#bench.after(random.exponential(mix.lackMeanMs), () => {
+      node.lacksSomething = false;
+      cluster.line(node.name, 'ends: lacks nothing any more');
+    });
+    return true;
+  }
+
+  #slow(): Injection {
+    const { cluster, mix, random } = this.#bench;
+    const fast = cluster.up().filter(({ turnCostMs }) => turnCostMs === 0);
+    if (fast.length === 0) return 'nothing';
+    const node = random.pick(fast);
+    cluster.slowNode(node, mix.slowTurnMs * random.between(0.2, 1));
+    this.#bench.after(random.exponential(mix.slowMeanMs), () => cluster.slowNode(node, 0));
+    return true;
+  }
+}

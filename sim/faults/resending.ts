@@ -1,0 +1,37 @@
+/** A fault that puts commands of every kind into the log a second time, at once or some seconds later. */
+import { TABLES_LEVEL } from '../../src/core/cell/spec/level.ts';
+import type { Command } from '../../src/core/cell/spec/types.ts';
+import { writeIdOf } from '../../src/core/cell/state/writes.ts';
+import type { CellId } from '../../src/core/lib/ids.ts';
+import type { FaultBench } from './injector.ts';
+
+const DELAY_MEANS_MS = [0.1, 100, 2000];
+/** Most commands are claims and results. All others are resent this many times as often. */
+const RARE_FACTOR = 10;
+
+const needsWriteId = new Set(['sessionOpen', 'cancel', 'runPause', 'queuePause', 'nodeDrain']);
+
+export function startResending(bench: FaultBench): void {
+  const { cluster, mix } = bench;
+  if (mix.resendRate === 0) return;
+  const random = bench.random.fork('resends');
+  const resend = (cell: CellId, command: Command): void => {
+    const leader = cluster.leader(cluster.nodes.filter(({ replica }) => replica?.cell === cell));
+    if (leader === undefined) return;
+    bench.count('resent');
+    bench.count(`resent-${command.type}`);
+    cluster.line(leader.name, `is sent a ${command.type} command again`);
+    leader.incarnation?.process.run(() => leader.replica?.propose(command));
+  };
+  cluster.checkers.watch({
+    applied({ node, cell, command, first }) {
+      if (!first || command === undefined || (node.replica?.state.level ?? 0) < TABLES_LEVEL)
+        return;
+      // A command that was proposed just before the level rose has no write id.
+      if (needsWriteId.has(command.type) && writeIdOf(command) === undefined) return;
+      const isCommon = command.type === 'claimBatch' || command.type === 'results';
+      if (!random.chance(mix.resendRate * (isCommon ? 1 : RARE_FACTOR))) return;
+      bench.after(random.exponential(random.pick(DELAY_MEANS_MS)), () => resend(cell, command));
+    },
+  });
+}

@@ -1,0 +1,445 @@
+/**
+ * The Executor port of one process. The modules live in processes of their own: they go on while the node is paused,
+ * and the supervisor kills them when the node dies or misses the fence deadline that it last wrote.
+ */
+import { isExclusive } from '../../src/core/cell/spec/policy.ts';
+import { modulePolicy } from '../../src/core/cell/spec/policy.ts';
+import type { FilesRef, Json, Outcome } from '../../src/core/cell/spec/types.ts';
+import type { Cid, Fence, NodeId } from '../../src/core/lib/ids.ts';
+import type { Timer } from '../../src/ports/clock.ts';
+import type { Execution, Executor, LogPiece } from '../../src/ports/executor.ts';
+import {
+  behaviourOf,
+  listOutput,
+  MEMORY_VARIABLE,
+  outputOf,
+  VARIES_VARIABLE,
+} from '../workload/behaviour.ts';
+import { behaviourText } from '../workload/bundles.ts';
+import { leaveCheckpoint, reachedIn } from '../workload/checkpoints.ts';
+import type { BlobShelf } from './blob-store.ts';
+import { isAtHand, isWrong, leave, leaveFiles, made, takenBy } from '../workload/files.ts';
+import type { Kernel, Process } from '../kernel/kernel.ts';
+import type { ExecutionEnd, ExecutionRecord, Ledger } from '../ledger.ts';
+import type { Prng } from '../kernel/prng.ts';
+
+/** From SIGTERM to the end of a well-behaved module. */
+const STOP_MEAN_MS = 20;
+/** From SIGTERM to SIGKILL, unless the module says `grace`. */
+const GRACE_MS = 2000;
+/** What a command takes that finds out that something is missing. */
+const FAIL_MEAN_MS = 20;
+/** Between two lines that a module prints. */
+const PRINT_MS = 100;
+/** Kept of it when it is stopped. */
+const TAIL_BYTES = 1024;
+/** A shorter log is not stored. Modules that run for about two seconds print this much. */
+const LOG_BYTES_MIN = 256;
+/** From the death of the node to the last of its modules (PROTOCOL §4 allows 1 s). */
+const ORPHAN_MS = 100;
+
+interface Running {
+  readonly execution: Execution;
+  readonly record: ExecutionRecord;
+  readonly done: (outcome: Outcome) => void;
+  timer: Timer | undefined;
+  /** Virtual ms; what is under way from before the simulation began earlier than here. */
+  beganAt: number;
+  /** When it ends by itself. */
+  dueAt: number;
+  /** To its next checkpoint. */
+  keeping: Timer | undefined;
+  /** The supervisor's, on the module's own timeout. */
+  timeout: Timer | undefined;
+  /** Why it was told to stop, '' while it was not. */
+  stopping: string;
+}
+
+export class SimExecutor implements Executor {
+  readonly #kernel: Kernel;
+  readonly #process: Process;
+  readonly #modules: Process;
+  readonly #node: NodeId;
+  readonly #ledger: Ledger;
+  readonly #random: Prng;
+  readonly #shelf: BlobShelf;
+  readonly #added: (cid: Cid, size: number) => void;
+  readonly #fails: () => boolean;
+  readonly #running = new Map<Fence, Running>();
+  #deadline: Timer | undefined;
+
+  /** @param modules what the machine runs beside the node: not paused with it, but asleep when the machine sleeps. @param added tells the node what lies on the shelf now. @param fails whether modules that begin now fail at once, whatever they are. */
+  constructor(
+    kernel: Kernel,
+    process: Process,
+    modules: Process,
+    node: NodeId,
+    ledger: Ledger,
+    random: Prng,
+    shelf: BlobShelf,
+    added: (cid: Cid, size: number) => void,
+    fails: () => boolean,
+  ) {
+    this.#kernel = kernel;
+    this.#process = process;
+    this.#modules = modules;
+    this.#node = node;
+    this.#ledger = ledger;
+    this.#random = random;
+    this.#shelf = shelf;
+    this.#added = added;
+    this.#fails = fails;
+  }
+
+  start(
+    execution: Execution,
+    done: (outcome: Outcome) => void,
+    kept?: (checkpoint: FilesRef) => void,
+  ): void {
+    const { spec, runId, module, fence, generation, attempt } = execution;
+    if (this.#running.has(fence)) throw new Error(`fence ${fence} is executed already`);
+    const startedAt = this.#kernel.now;
+    this.#ledger.onExecution?.(execution, this.#node);
+    const record = this.#ledger.open({
+      node: this.#node,
+      runId,
+      module,
+      name: spec.name,
+      fence,
+      generation,
+      attempt,
+      effectful: spec.effectful,
+      limits: modulePolicy(spec).limits,
+      startedAt,
+    });
+    const running: Running = {
+      execution,
+      record,
+      done,
+      timer: undefined,
+      beganAt: startedAt,
+      dueAt: Infinity,
+      keeping: undefined,
+      timeout: undefined,
+      stopping: '',
+    };
+    this.#running.set(fence, running);
+    if (spec.timeoutMs > 0)
+      running.timeout = this.#modules.setTimer(spec.timeoutMs, () =>
+        this.cancel(fence, 'grace', 'MODULE_TIMEOUT'),
+      );
+    const taken = takenBy(execution);
+    const lacking = taken.find(({ cid }) => !isAtHand(this.#shelf, cid));
+    if (lacking !== undefined) {
+      // Unless a fault took it since it was fetched.
+      if (!this.#shelf.whole.has(lacking.cid) && !this.#shelf.harmed.has(lacking.cid))
+        this.#ledger.onLacking?.(record, lacking);
+      running.timer = this.#modules.setTimer(0, () => {
+        if (this.#end(running, 'stopped', false))
+          this.#tell(running, {
+            ok: false,
+            values: {},
+            error: {
+              code: 'INPUT_MISSING',
+              message: `${lacking.what}: ${lacking.cid} is not on the disk any more`,
+            },
+            exitCode: null,
+          });
+      });
+      return;
+    }
+    for (const { cid, what } of taken) {
+      if (!isWrong(this.#shelf, cid)) continue;
+      // What rots without a trace is believed on its own machine.
+      if (this.#shelf.whole.get(cid)?.rotten === true) this.#ledger.believed += 1;
+      else this.#ledger.onLacking?.(record, { cid, what: `the true bytes of ${what}` });
+    }
+    if (this.#fails()) {
+      running.timer = this.#modules.setTimer(this.#random.exponential(FAIL_MEAN_MS), () =>
+        this.#finish(running, false),
+      );
+      return;
+    }
+    const { kind, durationMs, sinceMs } = behaviourOf(behaviourText(spec));
+    if (kind === 'hang') return;
+    const ok = kind === 'ok' || kind === 'late' || (kind === 'flaky' && attempt > 1);
+    const doneMs = this.#reached(running);
+    const begun = record.again ? undefined : sinceMs;
+    const leftMs = Math.max(
+      0,
+      begun === undefined
+        ? durationMs * this.#random.between(0.8, 1.2) - doneMs
+        : begun + durationMs - startedAt,
+    );
+    running.timer = this.#modules.setTimer(leftMs, () => this.#finish(running, ok));
+    running.beganAt = begun ?? startedAt;
+    running.dueAt = startedAt + leftMs;
+    if (spec.checkpoint !== undefined && kept !== undefined)
+      this.#keep(running, doneMs, spec.checkpoint.everyMs, kept);
+  }
+
+  /** How far an earlier execution had come, ms. */
+  #reached({ execution, record }: Running): number {
+    const reached = reachedIn(this.#shelf, execution.checkpoint);
+    if (reached === undefined) return 0;
+    this.#ledger.wentOn += 1;
+    if (reached.sum !== sumOf(execution)) this.#ledger.onForeign?.(record);
+    return reached.doneMs;
+  }
+
+  #keep(
+    running: Running,
+    beforeMs: number,
+    everyMs: number,
+    kept: (checkpoint: FilesRef) => void,
+  ): void {
+    const { execution, record } = running;
+    running.keeping = this.#modules.setTimer(everyMs, () => {
+      const doneMs = beforeMs + this.#kernel.now - record.startedAt;
+      // The node makes blobs of what the supervisor has copied.
+      this.#kernel.after(0, this.#process, () => {
+        const files = leaveCheckpoint(
+          this.#shelf,
+          { sum: sumOf(execution), doneMs },
+          this.#process.wall(),
+          this.#added,
+        );
+        if (files !== undefined) kept(files);
+      });
+      this.#keep(running, beforeMs, everyMs, kept);
+    });
+  }
+
+  cancel(fence: Fence, mode: 'grace' | 'now', code: string): void {
+    const running = this.#running.get(fence);
+    if (running === undefined) return;
+    if (mode === 'now') {
+      running.stopping = code;
+      running.timer?.cancel();
+      running.timer = this.#modules.setTimer(0, () => this.#stopped(running));
+      return;
+    }
+    if (running.stopping !== '') return;
+    running.stopping = code;
+    const late = commandKind(running.execution) === 'late';
+    const { graceMs = GRACE_MS } = running.execution.spec;
+    const delayMs = late ? graceMs : this.#random.exponential(STOP_MEAN_MS);
+    // A module that ignores SIGTERM may still finish by itself before the SIGKILL.
+    const natural = running.timer;
+    running.timer = this.#modules.setTimer(Math.min(delayMs, graceMs), () => {
+      natural?.cancel();
+      this.#stopped(running);
+    });
+    if (!late) natural?.cancel();
+  }
+
+  setFenceDeadline(monotonicMs: number): void {
+    this.#deadline?.cancel();
+    this.#deadline = this.#modules.setTimer(monotonicMs - this.#process.now(), () => {
+      for (const running of this.#running.values()) {
+        if (!isExclusive(running.execution.spec)) continue;
+        running.stopping = 'MODULE_FENCED';
+        this.#stopped(running);
+      }
+    });
+  }
+
+  running(): Fence[] {
+    return [...this.#running.keys()];
+  }
+
+  /** For those who watch: what is executed, and how much of it is done, from 0 to 1; -1 where it never ends by itself. */
+  *underWay(): Generator<{ readonly record: ExecutionRecord; readonly progress: number }> {
+    for (const { record, beganAt, dueAt } of this.#running.values()) {
+      const share = (this.#kernel.now - beganAt) / (dueAt - beganAt);
+      yield { record, progress: dueAt === Infinity ? -1 : Math.min(1, share) };
+    }
+  }
+
+  progress(): undefined {
+    return undefined;
+  }
+
+  readLog(
+    fence: Fence,
+    offset: number,
+    length: number,
+    done: (piece: LogPiece | undefined) => void,
+  ): void {
+    const running = this.#running.get(fence);
+    const printed = new TextEncoder().encode(running === undefined ? '' : this.#printed(running));
+    this.#kernel.after(0, this.#process, () =>
+      done(
+        running === undefined
+          ? undefined
+          : { offset, bytes: printed.subarray(offset, offset + length) },
+      ),
+    );
+  }
+
+  /** A line for each PRINT_MS that it has run. */
+  #printed({ execution: { fence }, record }: Running): string {
+    const lines = Math.floor((this.#kernel.now - record.startedAt) / PRINT_MS);
+    return Array.from({ length: lines }, (_, i) => `${fence} line ${i}\n`).join('');
+  }
+
+  largest(done: (fence: Fence | undefined) => void): void {
+    const [fence] = this.#running.keys();
+    this.#kernel.after(0, this.#process, () => done(fence));
+  }
+
+  stop(done: () => void): void {
+    this.#deadline?.cancel();
+    for (const running of this.#running.values()) {
+      running.stopping = 'NODE_STOPPING';
+      this.#stopped(running);
+    }
+    this.#kernel.after(0, this.#process, done);
+  }
+
+  /** The node died. `power`: its modules with it at once; otherwise the supervisor sees the pipe close. */
+  nodeDied(how: 'process' | 'power'): void {
+    this.#deadline?.cancel();
+    for (const running of this.#running.values()) {
+      cancelTimers(running);
+      const kill = (): void => void this.#end(running, 'killed', false);
+      if (how === 'power') kill();
+      else this.#kernel.after(this.#random.between(0, ORPHAN_MS), undefined, kill);
+    }
+  }
+
+  /** Functions that the node's own process has registered go on without it. */
+  get #inSupervisor(): Running[] {
+    return [...this.#running.values()].filter(
+      ({ execution }) => execution.spec.action.type !== 'registered',
+    );
+  }
+
+  get hasProcesses(): boolean {
+    return this.#inSupervisor.length > 0;
+  }
+
+  /** It was killed alone: the node ends what it leaves, and says so. */
+  supervisorDied(): void {
+    for (const running of this.#inSupervisor)
+      if (this.#end(running, 'killed', false))
+        this.#tell(running, {
+          ok: false,
+          values: {},
+          error: { code: 'SUPERVISOR_LOST', message: 'the supervisor ended (SIGKILL)' },
+          exitCode: null,
+        });
+  }
+
+  /** The next start of the node: its supervisor kills what an earlier one left before the node takes any work. */
+  killOrphans(): void {
+    for (const running of this.#running.values()) this.#end(running, 'killed', false);
+  }
+
+  #finish(running: Running, isGood: boolean): void {
+    const { spec, memory = 0 } = running.execution;
+    const isStarved = memory < Number(spec.env[MEMORY_VARIABLE] ?? 0);
+    const ok = isGood && !isStarved;
+    if (!this.#end(running, 'finished', ok)) return;
+    if (isStarved)
+      return this.#tell(running, {
+        ok,
+        values: {},
+        error: { code: 'MODULE_MEMORY', message: 'killed' },
+        exitCode: null,
+        memoryUsed: memory,
+      });
+    const sum = sumOf(running.execution);
+    const values = { sum, ...listOutput(spec.env, sum) };
+    const files = ok ? leaveFiles(this.#shelf, spec, sum, this.#process.wall(), this.#added) : {};
+    // What a node cannot keep is handed back, and done by another one.
+    if (files === undefined)
+      return this.#tell(running, {
+        ok: false,
+        values: {},
+        error: { code: 'NODE_EXHAUSTED', message: 'no space left on device' },
+        exitCode: null,
+      });
+    const error = ok ? null : { code: 'MODULE_EXIT', message: 'exit code 1' };
+    this.#tell(running, {
+      ok,
+      values: ok ? values : {},
+      error,
+      exitCode: ok ? 0 : 1,
+      ...(Object.keys(files).length > 0 ? { files } : {}),
+      ...this.#leaveLog(running),
+    });
+  }
+
+  /** Stores what an execution printed as a blob, if it is long enough and the disk has space. */
+  #leaveLog(running: Running): Pick<Outcome, 'log'> {
+    const bytes = new TextEncoder().encode(this.#printed(running));
+    if (bytes.byteLength < LOG_BYTES_MIN) return {};
+    const blob = made(bytes);
+    if (!leave(this.#shelf, blob, this.#process.wall(), this.#added)) return {};
+    return { log: { cid: blob.cid, size: bytes.byteLength, cut: 0, cutAt: 0 } };
+  }
+
+  #stopped(running: Running): void {
+    if (!this.#end(running, 'stopped', false)) return;
+    const printed = this.#printed(running);
+    const cut = Math.max(0, printed.length - TAIL_BYTES);
+    const tail = cut === 0 ? printed : `[${cut} bytes cut]\n${printed.slice(cut)}`;
+    this.#tell(running, {
+      ok: false,
+      values: {},
+      error: { code: running.stopping, message: 'stopped' },
+      exitCode: null,
+      tail,
+    });
+  }
+
+  #end(running: Running, end: ExecutionEnd, ok: boolean): boolean {
+    if (this.#running.get(running.execution.fence) !== running) return false;
+    cancelTimers(running);
+    this.#running.delete(running.execution.fence);
+    this.#ledger.close(running.record, end, ok, this.#kernel.now);
+    return true;
+  }
+
+  #tell(
+    running: Running,
+    came: {
+      ok: boolean;
+      values: Readonly<Record<string, Json>>;
+      error: Outcome['error'];
+      exitCode: number | null;
+      tail?: string;
+      files?: NonNullable<Outcome['files']>;
+      log?: NonNullable<Outcome['log']>;
+      memoryUsed?: number;
+    },
+  ): void {
+    const durationMs = Math.round(this.#kernel.now - running.record.startedAt);
+    const outcome: Outcome = {
+      tail: '',
+      ...came,
+      startedAt: Math.round(this.#process.wall() - durationMs),
+      durationMs,
+    };
+    // Never from inside a call to the port.
+    this.#kernel.after(0, this.#process, () => running.done(outcome));
+  }
+}
+
+function cancelTimers({ timer, keeping, timeout }: Running): void {
+  for (const each of [timer, keeping, timeout]) each?.cancel();
+}
+
+function sumOf({ spec, needs, item, generation }: Execution): number {
+  return outputOf(
+    spec.name,
+    needs,
+    item === undefined ? undefined : (item.file?.cid ?? item.value),
+    spec.env[VARIES_VARIABLE] === undefined ? 1 : generation,
+  );
+}
+
+function commandKind(execution: Execution): string {
+  return behaviourOf(behaviourText(execution.spec)).kind;
+}

@@ -1,0 +1,71 @@
+/**
+ * One process's view of its disk. The disk works on in the kernel of the operating system while the process is paused;
+ * the process hears of it when it runs again, and never after its death.
+ */
+import { storeInSteps, type Disk, type DiskDone, type DiskRoom } from '../../src/ports/disk.ts';
+import { DROPPED_FILE, LEAVING_FILE, PREVIOUS_FILE } from '../../src/runtime/storage/names.ts';
+import type { SimDisk } from './disk.ts';
+import type { Process } from '../kernel/kernel.ts';
+
+/** What a process begins to do with its log: remove it, keep it as the previous one, or remove the previous one. */
+export type LogStep = 'dropping' | 'settingAside' | 'releasing';
+
+export class ProcessDisk implements Disk {
+  readonly #disk: SimDisk;
+  readonly #process: Process;
+  readonly #onStep: (step: LogStep) => void;
+
+  constructor(disk: SimDisk, process: Process, onStep: (step: LogStep) => void = () => undefined) {
+    this.#disk = disk;
+    this.#process = process;
+    this.#onStep = onStep;
+  }
+
+  list(): string[] {
+    return this.#disk.list();
+  }
+
+  read(name: string): Uint8Array {
+    return this.#disk.read(name);
+  }
+
+  writeAt(name: string, offset: number, bytes: Uint8Array, done: DiskDone): void {
+    if (name === DROPPED_FILE) this.#onStep('dropping');
+    this.#disk.writeAt(name, offset, bytes, this.#inProcess(done));
+  }
+
+  truncate(name: string, length: number, done: DiskDone): void {
+    this.#disk.truncate(name, length, this.#inProcess(done));
+  }
+
+  sync(name: string, done: DiskDone): void {
+    this.#disk.sync(name, this.#inProcess(done));
+  }
+
+  store(name: string, offset: number, bytes: Uint8Array, done: DiskDone): void {
+    storeInSteps(this, name, offset, bytes, done);
+  }
+
+  rename(from: string, to: string, done: DiskDone): void {
+    if (to === DROPPED_FILE) this.#onStep('dropping');
+    if (to === LEAVING_FILE) this.#onStep('settingAside');
+    this.#disk.rename(from, to, this.#inProcess(done));
+  }
+
+  remove(name: string, done: DiskDone): void {
+    if (name === PREVIOUS_FILE) this.#onStep('releasing');
+    this.#disk.remove(name, this.#inProcess(done));
+  }
+
+  syncFolder(done: DiskDone): void {
+    this.#disk.syncFolder(this.#inProcess(done));
+  }
+
+  room(done: (error?: Error, room?: DiskRoom) => void): void {
+    this.#disk.room((error, room) => this.#process.run(() => done(error, room)));
+  }
+
+  #inProcess(done: DiskDone): DiskDone {
+    return (error) => this.#process.run(() => done(error));
+  }
+}

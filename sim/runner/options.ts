@@ -1,0 +1,158 @@
+/** Everything that a seed decides, drawn at the start and printed before anything happens. */
+import { timingProfiles, type ProfileName } from '../../src/options/timing.ts';
+import type { StorageTuning, Timing } from '../../src/runtime/init.ts';
+import { CHECKPOINTED_MS } from '../workload/checkpoints.ts';
+import { drawFaults, NO_FAULTS, type FaultMix } from '../faults/faults.ts';
+import { besideParting, drawParting, type PartingMix } from '../faults/split-brain.ts';
+import { PIPELINE_MIX } from '../workload/pipelines.ts';
+import { drawPolicies } from '../workload/policies.ts';
+import { Prng } from '../kernel/prng.ts';
+import { drawRepeats } from '../workload/repeating.ts';
+import { CURIOSITY, type WorkloadMix } from '../workload/workload.ts';
+
+export interface SimArguments {
+  readonly seed: string;
+  readonly nodes: number;
+  /** Length of the phase with faults, virtual minutes. */
+  readonly minutes: number;
+  /** False: a quiet network and healthy nodes, for comparison. @default true */
+  readonly faults?: boolean;
+  /** The cluster falls apart, and its parts go on by themselves. @default false */
+  readonly parting?: boolean;
+  readonly mutants?: ReadonlySet<string>;
+  readonly print?: (line: string) => void;
+}
+
+export interface SimOptions {
+  readonly seed: string;
+  readonly nodes: number;
+  readonly faultMs: number;
+  readonly profile: ProfileName;
+  readonly timing: Timing;
+  readonly slots: number;
+  /** Much smaller than in production, so that snapshots and new segments are common. */
+  readonly storage: StorageTuning;
+  /** Undefined: that of production, which nothing outlives here. */
+  readonly blobRetentionMs: number | undefined;
+  readonly faults: FaultMix;
+  readonly parting: PartingMix | undefined;
+  readonly workload: WorkloadMix;
+}
+
+/** Work is what takes time to simulate: half of the seeds have little of it, and leave more for faults. */
+const SUBMIT_EVERY_MS = [400, 1000, 3000, 3000, 10_000, 10_000, 10_000, 10_000];
+/** What matters there are runs that are under way when the cluster parts or meets: few, and long ones. */
+const PARTING_SUBMIT_EVERY_MS = [2000, 5000, 5000];
+/** Modules of an average pipeline. */
+const MODULES_MEAN = 4.5;
+/** 0: as often as the entries say, even of a large state. That is what takes most time to simulate. */
+const SNAPSHOT_LOG_BYTES_MAX = [0, 1_000_000, 1_000_000, 1_000_000, 1_000_000, 1_000_000];
+/** What hanging, repeated and lost executions add to an average module; one node alone can then keep up. */
+const OVERHEAD_MS = 300;
+
+export function drawOptions({ seed, nodes, minutes, faults, parting }: SimArguments): SimOptions {
+  const random = new Prng(`${seed}/options`);
+  const profile = random.pick<ProfileName>(['default', 'default', 'wired']);
+  const slots = random.pick([1, 2, 4, 8]);
+  const durationMeanMs = random.pick(parting === true ? [300, 1500, 4000] : [20, 300, 1500]);
+  const policies = drawPolicies(random.fork('policies'));
+  const repeats = drawRepeats(random.fork('repeats'));
+  const { blobRetentionMs, ...sweeps } = drawHousekeeping(random.fork('housekeeping'));
+  const checkpoints = random.fork('checkpoints');
+  const checkpointRate = checkpoints.chance(0.3) ? checkpoints.pick([0.1, 0.4]) : 0;
+  const all = faults === false ? NO_FAULTS : drawFaults(random.fork('faults'), nodes);
+  const drawn = parting === true ? besideParting(all) : all;
+  const moduleMs = durationMeanMs + OVERHEAD_MS + checkpointRate * CHECKPOINTED_MS;
+  return {
+    seed,
+    nodes,
+    faultMs: minutes * 60_000,
+    profile,
+    timing: timingProfiles[profile],
+    slots,
+    storage: { ...drawStorage(random.fork('storage')), ...sweeps },
+    blobRetentionMs,
+    faults: drawn,
+    parting: parting === true ? drawParting(random.fork('parting'), nodes) : undefined,
+    workload: {
+      submitEveryMs: Math.max(
+        random.pick(parting === true ? PARTING_SUBMIT_EVERY_MS : SUBMIT_EVERY_MS),
+        (MODULES_MEAN * moduleMs) / slots,
+      ),
+      cancelRate: random.pick([0, parting === true ? 0.3 : 0.1]),
+      answerTimeoutMs: random.pick([1000, 5000]),
+      runsMax: 2000,
+      pipelines: {
+        ...PIPELINE_MIX,
+        durationMeanMs,
+        cpuMax: slots,
+        // Older versions do not know them, and say so.
+        ...(drawn.upgradeEveryMs > 0 ? { conditionRate: 0, graceRate: 0, hungryRate: 0 } : {}),
+      },
+      curiosity: CURIOSITY,
+      checkpointRate,
+      ...(policies === undefined ? {} : { policies }),
+      ...(repeats === undefined ? {} : { repeats }),
+    },
+  };
+}
+
+function drawStorage(random: Prng): StorageTuning {
+  return {
+    snapshotEntries: random.pick([20, 100, 1000]),
+    tailEntriesMax: random.pick([0, 10, 1024]),
+    segmentBytes: random.pick([2000, 50_000, 16_000_000]),
+    stepsPerSlice: random.pick([30, 200, 20_000]),
+    snapshotLogBytesMax: random.pick(SNAPSHOT_LOG_BYTES_MAX),
+  };
+}
+
+/** Sweeps that really happen: in production minutes lie between them, and a week before a file is old. */
+function drawHousekeeping(random: Prng): Pick<StorageTuning, 'blobSweepMs' | 'blobRecentMs'> & {
+  readonly blobRetentionMs: number | undefined;
+} {
+  if (random.chance(0.6)) return { blobRetentionMs: undefined };
+  return {
+    blobSweepMs: random.pick([1000, 3000, 10_000]),
+    blobRecentMs: random.pick([4000, 15_000]),
+    blobRetentionMs: random.pick([0, 2000, 10_000]),
+  };
+}
+
+/** One line of `key=value`, only what differs from a quiet cluster. */
+export function describeOptions(options: SimOptions): string {
+  const { faults, workload, seed, nodes, profile, slots, storage, faultMs } = options;
+  const parts = [
+    `seed=${seed}`,
+    `nodes=${nodes}`,
+    `minutes=${faultMs / 60_000}`,
+    `profile=${profile}`,
+    `slots=${slots}`,
+    ...Object.entries(storage).map(([name, value]) => `${name}=${value}`),
+  ];
+  parts.push(
+    `submitEveryMs=${Math.round(workload.submitEveryMs)}`,
+    `cancelRate=${workload.cancelRate}`,
+    `durationMeanMs=${workload.pipelines.durationMeanMs}`,
+  );
+  if (workload.checkpointRate !== 0) parts.push(`checkpointRate=${workload.checkpointRate}`);
+  if (options.blobRetentionMs !== undefined)
+    parts.push(`blobRetentionMs=${options.blobRetentionMs}`);
+  if (workload.policies !== undefined) parts.push(`policies=${shortJson(workload.policies)}`);
+  if (workload.repeats !== undefined) parts.push(`repeats=${shortJson(workload.repeats)}`);
+  if (options.parting !== undefined) parts.push(`parting=${shortJson(options.parting)}`);
+  const quiet: Readonly<Record<string, unknown>> = { ...NO_FAULTS.network, ...NO_FAULTS };
+  for (const [name, value] of Object.entries({ ...faults.network, ...faults })) {
+    if (name === 'network' || JSON.stringify(value) === JSON.stringify(quiet[name])) continue;
+    const text =
+      typeof value === 'number' ? String(Number(value.toPrecision(3))) : shortJson(value);
+    parts.push(`${name}=${text}`);
+  }
+  return parts.join(' ');
+}
+
+function shortJson(value: unknown): string {
+  return JSON.stringify(value, (_key, item: unknown) =>
+    typeof item === 'number' ? Number(item.toPrecision(3)) : item,
+  ).replaceAll('"', '');
+}

@@ -1,0 +1,375 @@
+/**
+ * One simulation: form a cell, faults, heal a majority core and freeze the rest, demand progress, look at everything once
+ * more at the end.
+ */
+import { isFinal, isRunFinal } from '../../src/core/cell/state/state.ts';
+import { strangerPaths } from '../faults/cell-faults.ts';
+import { LivenessChecker } from '../checkers/liveness.ts';
+import { demandRepair } from '../checkers/repair.ts';
+import { reunite } from '../checkers/reunion.ts';
+import { Cluster, type Violation } from '../cluster.ts';
+import { FORMATION_MS, isFormed } from './formation.ts';
+import { coreIsMajority, healCore, mainHistory } from './core-heal.ts';
+import { FaultInjector } from '../faults/injector.ts';
+import type { HistoryVerdict } from '../history/check-history.ts';
+import { WIRED } from '../ports/network-options.ts';
+import { DRIFT_MAX } from '../faults/faults.ts';
+import { drawOptions, type SimArguments, type SimOptions } from './options.ts';
+import type { SimNode } from '../sim-node.ts';
+import { Workload } from '../workload/workload.ts';
+
+/** Long enough for every kind of fault that is switched on to happen at least once; a disk is lost only where a majority is left. */
+const ALL_FAULTS_MS = 45_000;
+
+/** A copy that somebody asked for counts as needed until it is given up, which takes a minute when its holder says nothing more. */
+const TIDY_MS = 60_000;
+
+export interface SimFigures {
+  readonly virtualMs: number;
+  readonly wallMs: number;
+  readonly events: number;
+  readonly messages: number;
+  readonly bytes: number;
+  readonly elections: number;
+  readonly configChanges: number;
+  readonly snapshotMessages: number;
+  readonly runs: number;
+  readonly claims: number;
+  readonly claimsAgain: number;
+  /** Results that stood for an execution. */
+  readonly reused: number;
+  /** Results of items of a `foreach`. */
+  readonly items: number;
+  readonly reruns: number;
+  readonly executions: number;
+  readonly results: number;
+  readonly retries: number;
+  /** Results with files; those that were sent back for want of copies; modules that ran again since theirs were lost. */
+  readonly filed: number;
+  readonly sentBack: number;
+  /** Claims that gave back their room while files were copied. */
+  readonly freed: number;
+  readonly invalidated: number;
+  /** Of runs and of the queue, that a client was told of. */
+  /** Executions that went on from a checkpoint. */
+  readonly wentOn: number;
+  /** Blobs that sweeps removed. */
+  readonly swept: number;
+  readonly clientPauses: number;
+  /** Of clients, in the history that was checked for S23; those whose outcome nobody knows; 1 if the check gave up. */
+  readonly operations: number;
+  readonly unknownOutcomes: number;
+  readonly undecided: number;
+  readonly faults: Readonly<Record<string, number>>;
+  /** Cells that some disk held at the end of the faults; with more than one, no progress is demanded. */
+  readonly cells: number;
+  /** 1 if the last change of members came too early to know who is broken, so that the core cannot lead any more. */
+  readonly cornered: number;
+  /** Virtual ms from the healing of the core to the end of all work. */
+  readonly recoveryMs: number;
+}
+
+export interface SimResult {
+  readonly options: SimOptions;
+  readonly violation: Violation | undefined;
+  readonly figures: SimFigures;
+  readonly hash: string;
+  /** Newest lines of the timeline, oldest first. */
+  readonly lastLines: readonly string[];
+}
+
+export function simulate(args: SimArguments): SimResult {
+  const options = drawOptions(args);
+  const started = performance.now();
+  const simulation = new Simulation(args, options);
+  simulation.run();
+  return simulation.result(performance.now() - started);
+}
+
+export class Simulation {
+  readonly #options: SimOptions;
+  readonly #cluster: Cluster;
+  readonly #injector: FaultInjector;
+  readonly #workload: Workload;
+  #recoveryMs = 0;
+  #core: readonly SimNode[] = [];
+  #cells = 1;
+  /** Founded while the cluster formed. */
+  #cellsFormed = 0;
+  #cornered = false;
+  #history: HistoryVerdict | undefined;
+
+  constructor(args: SimArguments, options: SimOptions) {
+    const { seed, nodes, timing, slots, storage, blobRetentionMs, faults, workload } = options;
+    const { print, mutants } = args;
+    this.#options = options;
+    this.#cluster = new Cluster({
+      seed,
+      nodes,
+      timing,
+      slots,
+      storage,
+      network: { ...WIRED, delayMinMs: faults.network.delayMinMs },
+      diskMeanMs: faults.diskMeanMs,
+      takeover: options.parting?.takeover ?? 'never',
+      ...(blobRetentionMs === undefined ? {} : { blobRetentionMs }),
+      ...(mutants === undefined ? {} : { mutants }),
+      ...(print === undefined ? {} : { print }),
+    });
+    if (faults.upgradeEveryMs > 0) for (const node of this.#cluster.nodes) node.level = 0;
+    this.#injector = new FaultInjector(this.#cluster, faults, this.#cluster.random.fork('faults'));
+    this.#workload = new Workload(this.#cluster, workload, this.#cluster.random.fork('workload'));
+  }
+
+  /** To look into after a run, or between its phases. */
+  get cluster(): Cluster {
+    return this.#cluster;
+  }
+
+  run(): void {
+    if (!this.#form()) return;
+    this.#workload.start();
+    this.#safety();
+    if (this.#cluster.violation !== undefined) return;
+    this.#calm();
+    if (this.#cluster.violation !== undefined) return;
+    // What clients were told by parts that knew nothing of each other fits no single order.
+    if (this.#options.parting !== undefined) {
+      this.#recoveryMs = reunite(this.#cluster, this.#workload);
+      return;
+    }
+    this.#liveness();
+    if (this.#cluster.violation === undefined && this.#cells === 1 && !this.#cornered)
+      this.#final();
+    if (this.#cluster.violation === undefined) this.#history = this.#workload.checkHistory();
+  }
+
+  #form(): boolean {
+    const cluster = this.#cluster;
+    const random = cluster.random.fork('formation');
+    const early = cluster.nodes.slice(0, cluster.nodes.length - this.#options.faults.lateNodes);
+    const { parting } = this.#options;
+    const split = early.length - (parting?.strangers ?? 0);
+    const groups = [early.slice(0, split), early.slice(split)].filter(({ length }) => length > 0);
+    if (parting !== undefined)
+      for (const [from, to] of strangerPaths(cluster, parting)) cluster.network.cut(from, to);
+    const areFormed = (): boolean => groups.every((group) => isFormed(cluster, group));
+    for (const node of early)
+      cluster.kernel.after(random.between(0, 2000), undefined, () => cluster.bootNode(node));
+    return (
+      cluster.runUntil(areFormed, FORMATION_MS, 100) ||
+      this.#fail(
+        'L5',
+        `no single cell after ${FORMATION_MS} ms: ${early.map((node) => `${node.name} ${node.runtime?.phase} ${node.runtime?.cell.slice(0, 8)}`).join(', ')}`,
+      )
+    );
+  }
+
+  #safety(): void {
+    const cluster = this.#cluster;
+    const { faults, faultMs } = this.#options;
+    this.#cellsFormed = cluster.newCells;
+    cluster.line('world', 'faults begin');
+    cluster.network.options = faults.network;
+    this.#injector.start(faultMs, this.#options.parting);
+    cluster.run(faultMs);
+    this.#injector.stop();
+    this.#workload.stop();
+    if (cluster.violation === undefined) this.#faultsFired();
+  }
+
+  /** A fault that is switched on and never happens tests nothing. */
+  #faultsFired(): void {
+    const { faults, faultMs } = this.#options;
+    const { network } = faults;
+    const counted = this.#faultFigures();
+    const expect = (kind: string, expected: number): void => {
+      if (expected >= 20 && counted[kind] === 0)
+        this.#fail(
+          'faults',
+          `${kind} should have happened about ${Math.round(expected)} times and never did`,
+        );
+    };
+    const frames = network.nastyChannels.includes('raft')
+      ? this.#cluster.network.figures.frames / 10
+      : 0;
+    expect('lost', frames * network.lossRate);
+    expect('duplicated', frames * network.duplicateRate);
+    expect('reordered', frames * network.reorderRate);
+    expect('resets', this.#cluster.network.figures.frames * network.resetRate);
+    expect('stalls', this.#cluster.network.figures.frames * network.stallRate);
+    expect('clogs', this.#cluster.network.figures.frames * network.clogRate);
+    // Where a cluster parts, all machines may be off for most of the time.
+    const missing = this.#options.parting === undefined ? this.#injector.neverFired() : [];
+    if (missing.length > 0 && faultMs >= ALL_FAULTS_MS && this.#cluster.nodes.length > 1)
+      this.#fail('faults', `${missing.join()}: switched on, and never happened`);
+  }
+
+  #calm(): void {
+    const cluster = this.#cluster;
+    cluster.network.options = { ...WIRED, delayMinMs: this.#options.faults.network.delayMinMs };
+    // Stalls and clogs that are under way end before the bounds are counted from.
+    const stalledUntil = Math.max(
+      cluster.network.latestArrival,
+      ...cluster.nodes.map((node) => node.diskStalledUntil),
+    );
+    cluster.run(Math.max(0, stalledUntil - cluster.kernel.now));
+  }
+
+  #liveness(): void {
+    const cluster = this.#cluster;
+    const core = healCore(cluster, cluster.random.fork('core'));
+    this.#core = core.nodes;
+    // Who saw nobody until now may be about to found a cell: whom it dials it reaches a moment later.
+    cluster.run(this.#options.timing.seekMs + 2 * this.#options.timing.seekStepMs);
+    this.#cells = cluster.checkers.logs
+      .histories()
+      .filter(
+        ({ commitIndex, cell }) =>
+          commitIndex > 0 &&
+          cluster.nodes.some(
+            (node) => node.synced(cell).cell === cell || cluster.checkers.keeping.keeps(node, cell),
+          ),
+      ).length;
+    // Cells that meet need all their machines; seeds with `parting` heal them all, and demand that.
+    if (this.#cells > 1) {
+      this.#mayHaveFounded();
+      return;
+    }
+    this.#cornered = !coreIsMajority(cluster, core);
+    if (this.#cornered) return;
+    this.#recoveryMs = new LivenessChecker(cluster, core, this.#workload).check();
+    demandRepair(cluster, core);
+  }
+
+  /** Only a machine that knew of no cell may have founded another one where it saw nobody, or one that had waited for long. */
+  #mayHaveFounded(): void {
+    const { cluster } = this;
+    const blank =
+      cluster.nodes.some((node) => node.lostMembers.size > 0) ||
+      this.#options.faults.lateNodes > 0 ||
+      cluster.newCells > this.#cellsFormed ||
+      cluster.excuse !== undefined;
+    if (!blank)
+      this.#fail(
+        'L5',
+        `${this.#cells} cells, though everybody was in one when the faults began and no disk was lost since`,
+      );
+  }
+
+  #final(): void {
+    const cluster = this.#cluster;
+    const history = mainHistory(cluster);
+    const replicas = cluster
+      .up()
+      .filter(
+        (node) =>
+          node.replica?.cell === history?.cell &&
+          node.replica?.appliedIndex === history?.commitIndex,
+      );
+    if (replicas.length === 0)
+      this.#fail('L6', 'no replica has applied everything that was committed');
+    cluster.checkers.states.compareAll(replicas);
+    cluster.checkers.requests.finish(replicas);
+    const state = replicas[0]?.replica?.state;
+    if (state !== undefined) this.#workload.lookAtAll(state);
+    if (state !== undefined && cluster.newCells === this.#cellsFormed)
+      cluster.checkers.tables.finish(state);
+    this.#tidy();
+    for (const run of replicas[0]?.replica?.state.runs.values() ?? []) {
+      const open = run.modules.filter((module) => !isFinal(module.phase));
+      if (!isRunFinal(run.phase) || open.length > 0)
+        this.#fail('L2', `run ${run.runId} is ${run.phase} with ${open.length} open modules`);
+    }
+  }
+
+  /** L11, where all clocks tell about the same time. */
+  #tidy(): void {
+    const { blobRetentionMs, storage, faults } = this.#options;
+    if (
+      blobRetentionMs === undefined ||
+      faults.clockOffsetMs > 0 ||
+      faults.clockJumpEveryMs > 0 ||
+      faults.clockDrift > DRIFT_MAX
+    )
+      return;
+    const { blobSweepMs = 0, blobRecentMs = 0 } = storage;
+    const ageMs = 2 * (blobRetentionMs + blobSweepMs) + blobRecentMs + TIDY_MS;
+    for (const node of this.#core)
+      if (node.incarnation !== undefined)
+        this.#cluster.checkers.housekeeping.demandTidy(
+          node,
+          node.incarnation.process.wall() - ageMs,
+        );
+  }
+
+  #fail(invariant: string, message: string): false {
+    this.#cluster.report(invariant, message);
+    return false;
+  }
+
+  #faultFigures(): Record<string, number> {
+    const { lost, duplicated, reordered, resets, stalls, clogs, overflows, stalledByCut } =
+      this.#cluster.network.figures;
+    const { unsynced, violation } = this.#cluster;
+    const excused = violation?.excuse === undefined ? undefined : violation.invariant;
+    return {
+      lost,
+      duplicated,
+      reordered,
+      resets,
+      stalls,
+      clogs,
+      overflows,
+      stalledByCut,
+      ...this.#injector.figures,
+      unsyncedLost: unsynced.lost,
+      torn: unsynced.torn,
+      ...(excused === undefined ? {} : { [`excused-${excused}`]: 1 }),
+    };
+  }
+
+  result(wallMs: number): SimResult {
+    const cluster = this.#cluster;
+    const { checkers, network, kernel, ledger } = cluster;
+    return {
+      options: this.#options,
+      violation: cluster.violation?.excuse === undefined ? cluster.violation : undefined,
+      hash: kernel.hash.digest(),
+      lastLines: cluster.trace.last(60),
+      figures: {
+        virtualMs: kernel.now,
+        wallMs,
+        events: kernel.turn,
+        messages: network.figures.messages,
+        bytes: network.figures.bytes,
+        elections: checkers.elections.elections,
+        configChanges: checkers.membership.changes,
+        snapshotMessages: cluster.snapshotMessages,
+        runs: this.#workload.answered,
+        claims: checkers.claims.claims,
+        claimsAgain: checkers.claims.claimsAgain,
+        reused: checkers.claims.reused,
+        items: checkers.claims.items,
+        reruns: this.#workload.reruns,
+        executions: ledger.started,
+        results: checkers.claims.results,
+        retries: this.#workload.retries,
+        filed: checkers.copies.committed,
+        sentBack: checkers.copies.sentBack,
+        freed: checkers.room.freed,
+        invalidated: checkers.copies.invalidated,
+        wentOn: ledger.wentOn,
+        swept: checkers.housekeeping.removed,
+        clientPauses: this.#workload.pauses,
+        operations: this.#history?.operations ?? 0,
+        unknownOutcomes: this.#history?.unknownOutcomes ?? 0,
+        undecided: this.#history?.verdict === 'unknown' ? 1 : 0,
+        faults: this.#faultFigures(),
+        cells: this.#cells,
+        cornered: this.#cornered ? 1 : 0,
+        recoveryMs: this.#recoveryMs,
+      },
+    };
+  }
+}

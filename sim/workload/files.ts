@@ -1,0 +1,145 @@
+/** Files of simulated modules: what one leaves is a function of its name and of its output, so that a wrong byte shows. */
+import { sha256 } from '@noble/hashes/sha2.js';
+import type { FilesRef, ModuleSpec } from '../../src/core/cell/spec/types.ts';
+import { Hasher } from '../../src/core/lib/hash.ts';
+import type { Cid } from '../../src/core/lib/ids.ts';
+import type { Execution } from '../../src/ports/executor.ts';
+import { cidOf, readCid } from '../../src/protocol/cid.ts';
+import { BLOB_CHUNK_BYTES } from '../../src/protocol/limits.ts';
+import { encodeTree } from '../../src/protocol/tree-codec.ts';
+import { ownName } from './behaviour.ts';
+import type { BlobShelf } from '../ports/blob-store.ts';
+
+const FILE_BYTES_MAX = 3000;
+
+/** An output whose name begins so is one file of LARGE_BYTES: for stories in which it matters how long files take. */
+export const LARGE_OUTPUT = 'large';
+export const LARGE_BYTES = BLOB_CHUNK_BYTES;
+
+/** One of several is a list of files. */
+const TREE_EVERY = 3;
+
+export interface Made {
+  readonly cid: Cid;
+  readonly bytes: Uint8Array;
+}
+
+/** Names by content: what lies on a disk is never changed in place, so each is worked out once. */
+const names = new WeakMap<Uint8Array, Cid>();
+
+export function made(bytes: Uint8Array): Made {
+  const cid = names.get(bytes) ?? cidOf('raw', sha256(bytes));
+  names.set(bytes, cid);
+  return { cid, bytes };
+}
+
+function fileOf(module: string, output: string, part: number, sum: number): Made {
+  const text = `${module} ${output} ${part} ${sum}\n`;
+  if (output.startsWith(LARGE_OUTPUT))
+    return made(new TextEncoder().encode(text.padEnd(LARGE_BYTES, '.')));
+  const size = new Hasher().text(module).text(output).word(part).digest()[0] % FILE_BYTES_MAX;
+  return made(new TextEncoder().encode(text.repeat(1 + Math.floor(size / text.length))));
+}
+
+function partsOf(
+  module: string,
+  output: string,
+  sum: number,
+): { readonly isTree: boolean; readonly parts: readonly Made[] } {
+  const isTree =
+    !output.startsWith(LARGE_OUTPUT) &&
+    new Hasher().text(module).text(output).digest()[0] % TREE_EVERY === 0;
+  return {
+    isTree,
+    parts: [0, 1].slice(0, isTree ? 2 : 1).map((part) => fileOf(module, output, part, sum)),
+  };
+}
+
+/** The files of an output of a module that put out this sum, in their order. */
+export function cidsOf(module: string, output: string, sum: number): Cid[] {
+  return partsOf(module, output, sum).parts.map(({ cid }) => cid);
+}
+
+/** Tells the node what lies on its disk now. */
+export type Added = (cid: Cid, size: number) => void;
+
+/** @param at wall ms. @returns false when there is no room for it. */
+export function leave(shelf: BlobShelf, { cid, bytes }: Made, at: number, added: Added): boolean {
+  if (!shelf.whole.has(cid) && shelf.bytes + bytes.byteLength > shelf.bytesMax) return false;
+  shelf.put(cid, bytes, undefined, at);
+  added(cid, bytes.byteLength);
+  return true;
+}
+
+/**
+ * Puts what the module left on the disk of its machine.
+ * @param sum its output value. @param at wall ms.
+ * @returns undefined when there is no room for it.
+ */
+export function leaveFiles(
+  shelf: BlobShelf,
+  { name, files }: ModuleSpec,
+  sum: number,
+  at: number,
+  added: Added,
+): Record<string, FilesRef> | undefined {
+  const refs: Record<string, FilesRef> = {};
+  const keep = (one: Made): boolean => leave(shelf, one, at, added);
+  for (const output of files?.outputs ?? []) {
+    const { isTree, parts } = partsOf(ownName(name), output.name, sum);
+    if (!parts.every(keep)) return undefined;
+    const size = parts.reduce((bytes, part) => bytes + part.bytes.byteLength, 0);
+    if (isTree) {
+      const tree = made(
+        encodeTree(
+          parts.map((part, at) => ({
+            path: `part-${at}`,
+            cid: part.cid,
+            size: part.bytes.byteLength,
+            executable: false,
+          })),
+        ),
+      );
+      if (!keep(tree)) return undefined;
+      refs[output.name] = { kind: 'tree', cid: tree.cid, name: '', size, count: parts.length };
+    } else
+      refs[output.name] = { kind: 'file', cid: parts[0]!.cid, name: output.name, size, count: 1 };
+  }
+  return refs;
+}
+
+/** A file of a module that begins, or its code. */
+export interface Taken {
+  readonly cid: Cid;
+  readonly what: string;
+}
+
+export function takenBy({
+  inputs,
+  item,
+  checkpoint,
+  spec: { action },
+  bundle,
+}: Execution): Taken[] {
+  const code = action.type === 'bundle' ? bundle(action.bundle) : undefined;
+  const taken: Taken[] = inputs.flatMap(({ variable, files }) =>
+    files.map(({ cid }) => ({ cid, what: `input ${variable}` })),
+  );
+  if (item !== undefined && item.file !== null)
+    taken.push({ cid: item.file.cid, what: 'the file of the item' });
+  if (typeof code === 'object') taken.push({ cid: code.cid, what: 'its bundle' });
+  for (const { cid } of checkpoint) taken.push({ cid, what: 'its checkpoint' });
+  return taken;
+}
+
+/** As the executor looks at a file before a module gets it: it is there, and nobody wrote to it. */
+export function isAtHand({ whole }: BlobShelf, cid: Cid): boolean {
+  const file = whole.get(cid);
+  return file !== undefined && file.written !== true && file.unsealed !== true;
+}
+
+/** Whether a module that reads this file gets other bytes than its name says. */
+export function isWrong({ whole }: BlobShelf, cid: Cid): boolean {
+  const file = whole.get(cid);
+  return file !== undefined && readCid(cid)?.kind === 'raw' && made(file.bytes).cid !== cid;
+}
