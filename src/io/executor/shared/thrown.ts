@@ -5,8 +5,8 @@ import { clipText } from './tail.ts';
 
 const STACK_LINES_MAX = 4;
 const CAUSES_MAX = 3;
-/** All that carries out functions lies beside this file, also in the package, whose files are bundled under other names. */
-const OWN_FOLDER = new URL('.', import.meta.url).href;
+/** Stack frames in this directory are Skein's own: the executor's sources, or the flat `dist`. */
+const OWN_FOLDER = new URL(import.meta.url.endsWith('.ts') ? '..' : '.', import.meta.url).href;
 
 /** Never throws, whatever was thrown. @param folder of the code: the stack names files from there. */
 export function thrownMessage(thrown: unknown, folder = ''): string {
