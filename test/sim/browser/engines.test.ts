@@ -22,7 +22,7 @@ const runs = Array.from({ length: 20 }, (_, at) => ({
 test('20 seeds have the same histories in Node.js and in Chromium', { skip }, async (t) => {
   const { outputFiles } = await build({
     stdin: {
-      contents: `export { simulate } from './sim/run.ts';`,
+      contents: `export { simulate } from './sim/runner/run.ts';`,
       resolveDir: `${import.meta.dirname}/../../..`,
     },
     bundle: true,
