@@ -16,6 +16,7 @@ import {
   whole,
   type Infer,
 } from './shape.ts';
+import { scriptOf } from './actions.ts';
 
 export const runPolicy = struct({
   /** 1 to 10, 10 first. @default 5 */
@@ -81,7 +82,7 @@ export function specAtLevel<S extends RunRest & { readonly modules: readonly Mod
 /** Where numbers cannot be told with their text, commands get the text, and functions the number. */
 function withTextItems(module: ModuleSpec): ModuleSpec {
   const { action, foreach } = module;
-  if (action.type !== 'run' || foreach?.source.type !== 'list') return module;
+  if (scriptOf(action) === undefined || foreach?.source.type !== 'list') return module;
   const { written } = foreach.source;
   return written === undefined
     ? module

@@ -9,6 +9,7 @@ import type { CellState } from '../../core/cell/state/state.ts';
 import type { NodeId, SessionId } from '../../core/lib/ids.ts';
 import type { NodeContext } from '../context.ts';
 import type { SoftSession } from './leader-sessions.ts';
+import { kindOf } from '../../records/actions.ts';
 
 /** A node that is silent for longer loses its session, even if a function still computes there. */
 const COMPUTING_MS_MAX = 600_000;
@@ -51,6 +52,6 @@ export class ComputingNodes {
 
 function callsFunctions(state: CellState, session: SessionId): boolean {
   for (const module of state.sessions.get(session)?.claims.values() ?? [])
-    if (specOf(module).action.type === 'registered') return true;
+    if (!kindOf(specOf(module).action).killable) return true;
   return false;
 }

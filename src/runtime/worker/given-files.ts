@@ -10,6 +10,7 @@ import type {
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import type { Execution, ExecutionInput } from '../../ports/executor.ts';
 import type { AssignItem } from '../../protocol/messages.ts';
+import { bundleHashOf } from '../../records/actions.ts';
 
 export const NOTHING: FileTree = { files: [], folders: [] };
 
@@ -44,7 +45,8 @@ export function refsOf({ inputs, item }: Given): readonly FilesRef[] {
  * or there is none.
  */
 export function codeBlobOf({ spec: { action }, bundle }: Execution): FilesRef | undefined {
-  const code = action.type === 'bundle' ? bundle(action.bundle) : undefined;
+  const hash = bundleHashOf(action);
+  const code = hash === undefined ? undefined : bundle(hash);
   return typeof code === 'string' ? undefined : code;
 }
 

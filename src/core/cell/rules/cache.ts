@@ -15,7 +15,8 @@ import { editModule } from '../state/mutate.ts';
 import { sessionFits } from '../state/node-capacity.ts';
 import { seenParams } from '../spec/visible-params.ts';
 import type { CellState, ModuleRecord, RunRecord, SessionRecord } from '../state/state.ts';
-import type { Capabilities, ClaimItem, ModuleAction, ModuleSpec, RunSpec } from '../spec/types.ts';
+import type { Capabilities, ClaimItem, ModuleSpec, RunSpec } from '../spec/types.ts';
+import { kindOf, scriptOf } from '../../../records/actions.ts';
 
 /** Whether a result of such a module may stand for another execution, or another's for this one. */
 export function isCached({ cache }: ModuleSpec): boolean {
@@ -32,7 +33,7 @@ function workDigest(spec: RunSpec, template: number): readonly number[] {
   const own = spec.modules[template]!;
   const hasher = new Hasher()
     .text(own.action.type)
-    .text(actionText(own.action))
+    .text(kindOf(own.action).identity(own.action))
     .text(jsonText(own.env))
     .text(filesText(spec, own))
     .text(jsonText(countingNeeds(own).map((need) => spec.modules[need]!.name)));
@@ -52,17 +53,6 @@ function paramsDigest(params: RunSpec['params']): readonly number[] {
   const digest = new Hasher().text(jsonText(paramsThatCount(params))).digest();
   paramsDigests.set(params, digest);
   return digest;
-}
-
-function actionText(action: ModuleAction): string {
-  switch (action.type) {
-    case 'run':
-      return action.command;
-    case 'bundle':
-      return `${action.bundle} ${action.export}`;
-    case 'registered':
-      return action.function;
-  }
 }
 
 /** What a node is to a module: programs behave alike where this is equal. */
@@ -92,8 +82,9 @@ function filesText(spec: RunSpec, { files }: ModuleSpec): string {
 
 /** Whether the place of an item in its list is a part of its work: one that never asks for it may take the result of an equal one that stood elsewhere. */
 export function seesItsPlace({ action, env }: ModuleSpec): boolean {
-  if (action.type !== 'run') return true;
-  return [action.command, ...Object.values(env)].some((text) =>
+  const script = scriptOf(action);
+  if (script === undefined) return true;
+  return [script, ...Object.values(env)].some((text) =>
     /\bitem\b[^}]*\bindex\b|SKEIN_ITEM_INDEX|SKEIN_MODULE/.test(text),
   );
 }

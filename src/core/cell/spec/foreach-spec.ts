@@ -5,6 +5,7 @@ import type { ModuleSpec, Requires, RunSpec } from './types.ts';
 import type { ForeachSpec } from '../../../records/module.ts';
 
 export type { ForeachSource, ForeachSpec } from '../../../records/module.ts';
+import { kindOf } from '../../../records/actions.ts';
 
 /** @returns what is wrong between a module with `foreach` and that whose list it goes over, or ''. */
 export function foreachProblem(
@@ -13,7 +14,7 @@ export function foreachProblem(
 ): string {
   if (foreach === undefined || foreach.source.type === 'list') return '';
   const { source } = foreach;
-  if (source.type !== 'value' && action.type === 'registered')
+  if (source.type !== 'value' && !kindOf(action).hasFiles)
     return `module ${name}: foreach goes over files, which registered functions do not take`;
   if (source.type === 'param')
     return filesOfParam(params, source.param) === undefined

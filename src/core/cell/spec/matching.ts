@@ -4,6 +4,7 @@ import { sizeText } from '../../lib/size-text.ts';
 import { versionFits } from '../../lib/version-range.ts';
 import { isOwnTool } from './builtin-tools.ts';
 import type { Capabilities, ModuleSpec, Requires } from './types.ts';
+import { kindOf } from '../../../records/actions.ts';
 
 /** Cpu is counted in thousandths of a slot, so that sums of fractions are exact whatever their order. */
 export const MILLI = 1_000;
@@ -25,7 +26,7 @@ export const anyRequires: Requires = { cpu: 1, memory: 0, labels: [], tools: {},
 
 export function requirementOf(module: Pick<ModuleSpec, 'requires' | 'action'>): Requirement {
   const { requires, action } = module;
-  const registered = action.type === 'registered' ? action.function : '';
+  const registered = kindOf(action).requiredFunction?.(action) ?? '';
   const tools = Object.entries(requires.tools).sort(([a], [b]) => (a < b ? -1 : 1));
   const anywhere =
     registered === '' &&

@@ -22,6 +22,7 @@ import {
 import { childrenInSlices, orderInSlices, type Children } from './needs.ts';
 import { checkOf, Problem, TextCheck } from './record-check.ts';
 import type { ModuleFiles, ModulePolicy, ModuleSpec, RunSpec } from './types.ts';
+import { kindOf } from '../../../records/actions.ts';
 
 /** Steps (`Slice`) for the check of a module, and characters of its text that cost one more. */
 const MODULE_STEPS = 50;
@@ -116,8 +117,10 @@ class SpecCheck extends TextCheck {
 /** What the fields of one module have to do with each other. */
 function contradictionIn(module: ModuleSpec): string {
   const { action, policy, effectful, cache, checkpoint, files } = module;
-  if (action.type === 'registered') {
-    if (cache === true) return 'cannot be cached: nobody knows the code of a registered function';
+  const { cacheable, hasFiles } = kindOf(action);
+  if (cache === true && !cacheable)
+    return 'cannot be cached: nobody knows the code of a registered function';
+  if (!hasFiles) {
     if (checkpoint !== undefined) return 'has a checkpoint, which a registered function has not';
     if (files !== undefined) return 'has files, which registered functions cannot have';
   }

@@ -5,6 +5,7 @@
  */
 import { filesOf, submittedFiles } from './files.ts';
 import type { ModuleSpec, RunSpec } from './types.ts';
+import { scriptOf } from '../../../records/actions.ts';
 
 type Params = RunSpec['params'];
 
@@ -18,7 +19,7 @@ const seenBySpec = new WeakMap<RunSpec, Seen>();
 
 export function seenParams(spec: RunSpec, template: number): Params {
   const module = spec.modules[template]!;
-  if (module.cache !== true || module.action.type !== 'run') return spec.params;
+  if (module.cache !== true || scriptOf(module.action) === undefined) return spec.params;
   let seen = seenBySpec.get(spec);
   if (seen === undefined)
     seenBySpec.set(

@@ -6,6 +6,7 @@ import type { ModuleSpec } from '../../cell/spec/types.ts';
 import type { SessionId } from '../../lib/ids.ts';
 import type { NodeOutlook } from './nodes.ts';
 import { nodeName, span } from './format.ts';
+import { kindOf } from '../../../records/actions.ts';
 
 /**
  * Of a module that is claimed. Its node stops it without a word to anybody, so only the clock tells.
@@ -51,7 +52,7 @@ export function stoppingCount(state: CellState, { running = [] }: Partial<NodeOu
 
 function killText(spec: ModuleSpec, agoMs: number): string {
   // A function in the process of a node cannot be killed.
-  if (spec.action.type === 'registered') return '';
+  if (!kindOf(spec.action).killable) return '';
   const graceMs = graceMsOf(spec);
   const grace = `its \`grace\` of ${span(graceMs)} is over`;
   return agoMs < graceMs

@@ -35,6 +35,7 @@ import {
   PAGE_LIMIT_MAX,
   RERUN_MODULES_MAX,
 } from '../limits.ts';
+import { bundleHashOf } from '../../../records/actions.ts';
 
 // oxlint-disable-next-line no-control-regex -- a control character in a name would garble terminals and logs
 const printable = /^[^\u0000-\u001f\u007f]*$/;
@@ -464,7 +465,8 @@ function* graphProblems(spec: Pick<RunSpec, 'modules' | 'bundles'>): Generator<G
     if (earlier !== undefined)
       yield { path: ['modules', position, 'name'], message: `module ${earlier} has this name too` };
     names.set(module.name, position);
-    if (module.action.type === 'bundle' && !Object.hasOwn(spec.bundles, module.action.bundle))
+    const bundle = bundleHashOf(module.action);
+    if (bundle !== undefined && !Object.hasOwn(spec.bundles, bundle))
       yield {
         path: ['modules', position, 'action', 'bundle'],
         message: 'is not among the bundles',

@@ -3,6 +3,7 @@ import * as z from 'zod';
 import { graceMsOf } from '../../../core/cell/spec/policy.ts';
 import type { ModuleSpec, RunSpec } from '../../../core/cell/spec/types.ts';
 import { values } from './common.ts';
+import { kindOf } from '../../../records/actions.ts';
 
 export const runPipelineSchema = z
   .strictObject({
@@ -60,12 +61,7 @@ export function presentTold(
     runId,
     module: name,
     kind: action.type,
-    command:
-      action.type === 'run'
-        ? action.command
-        : action.type === 'bundle'
-          ? `${action.sourceName}#${action.export}`
-          : action.function,
+    command: kindOf(action).describe(action),
     variables: Object.entries({ ...spec.env, ...module.env }).map(([variable, written]) => ({
       name: variable,
       written,
