@@ -19,7 +19,8 @@ const seenBySpec = new WeakMap<RunSpec, Seen>();
 
 export function seenParams(spec: RunSpec, template: number): Params {
   const module = spec.modules[template]!;
-  if (module.cache !== true || scriptOf(module.action) === undefined) return spec.params;
+  const script = module.cache === true ? scriptOf(module.action) : undefined;
+  if (script === undefined) return spec.params;
   let seen = seenBySpec.get(spec);
   if (seen === undefined)
     seenBySpec.set(
@@ -28,7 +29,7 @@ export function seenParams(spec: RunSpec, template: number): Params {
     );
   const known = seen.byModule.get(template);
   if (known !== undefined) return known;
-  const hidden = hiddenNames(spec, module, module.action.command);
+  const hidden = hiddenNames(spec, module, script);
   const key = JSON.stringify(hidden);
   const params =
     seen.byHidden.get(key) ??
