@@ -7,7 +7,7 @@ import type { NodeId } from '../core/lib/ids.ts';
 import { mutant } from '../core/lib/mutants.ts';
 import type { Timer } from '../ports/clock.ts';
 import type { WorkMessage } from '../protocol/messages.ts';
-import type { NodeContext } from './context.ts';
+import type { NodePorts, NodeRuntimeInit } from './init.ts';
 
 /** The payload of one message of a transfer. */
 export const SLICE_BYTES = 64 * 1024;
@@ -109,11 +109,21 @@ class Outgoing implements Transfer {
   }
 }
 
+/** The part of `NodeContext` that the sender uses. */
+interface SenderContext {
+  readonly init: NodeRuntimeInit;
+  readonly ports: NodePorts;
+  now(): number;
+  isThere(node: NodeId): boolean;
+  after(delayMs: number, callback: () => void): Timer;
+  sendWork(to: NodeId, message: WorkMessage): boolean;
+}
+
 export class PacedSender {
-  readonly #context: NodeContext;
+  readonly #context: SenderContext;
   readonly #links = new Map<NodeId, Link>();
 
-  constructor(context: NodeContext) {
+  constructor(context: SenderContext) {
     this.#context = context;
   }
 

@@ -14,6 +14,7 @@ import { InventoryRequests } from './inventory-requests.ts';
 import { Inventory } from './inventory.ts';
 import { Keeper } from './keeper.ts';
 import { COMPARED_MAX, REPAIR_BYTES_PER_SECOND } from './limits.ts';
+import type { BlobProgress, FetchOptions, LocalBlobs } from './local-blobs.ts';
 import { Packs } from './transfer/packs.ts';
 import { recentMsOf, type BlobRoom } from './quota.ts';
 import { RateLimit } from './transfer/rate-limit.ts';
@@ -27,16 +28,7 @@ const TICK_MS = 250;
 /** How many blobs are marked as used in one go, after the clock was set. */
 const TOUCHED_AT_ONCE = 500;
 
-export interface FetchOptions {
-  /** @default waited */
-  readonly urgency?: Urgency;
-  /** Whether the blob has to survive a power cut once `done` is called. @default true */
-  readonly durable?: boolean;
-  /** Nodes that should have the blob: they are asked first. */
-  readonly holders?: readonly NodeId[];
-}
-
-export class Blobs {
+export class Blobs implements LocalBlobs {
   readonly #context: NodeContext;
   readonly #store: BlobStore;
   readonly #asks: Asks;
@@ -204,9 +196,7 @@ export class Blobs {
   }
 
   /** How much there is of a blob that is here or being fetched. Its size is 0 while it is not known. */
-  progress(
-    cid: Cid,
-  ): { readonly size: number; readonly bytesHere: number; readonly whole: boolean } | undefined {
+  progress(cid: Cid): BlobProgress | undefined {
     const blob = this.#here.get(cid);
     if (blob !== undefined) return { size: blob.size, bytesHere: blob.size, whole: true };
     if (!this.#wishes.has(cid)) return undefined;

@@ -8,7 +8,7 @@ import { BLOB_CHUNK_BYTES, INVENTORY_BLOBS_MAX } from '../../protocol/limits.ts'
 import type { NodeContext } from '../context.ts';
 import { all, attempt, run, wait, type Flow } from '../flow.ts';
 import type { Routine } from '../routine.ts';
-import type { Blobs } from './blobs.ts';
+import type { LocalBlobs } from './local-blobs.ts';
 import type { InventoryBlob, InventoryRequest } from './inventory-requests.ts';
 import {
   COPY_ANSWER_MS,
@@ -34,7 +34,7 @@ type Missing = Pick<InventoryBlob, 'cid' | 'size' | 'ageMs'>;
 
 export class Inventory {
   readonly #context: NodeContext;
-  readonly #blobs: Blobs;
+  readonly #blobs: LocalBlobs;
   readonly #jobs = new Map<string, Job>();
   readonly #expiry: Routine;
   /**
@@ -43,7 +43,7 @@ export class Inventory {
    */
   #cache = { lists: new Set<Cid>(), files: new Set<Cid>(), removals: 0, until: 0 };
 
-  constructor(context: NodeContext, blobs: Blobs) {
+  constructor(context: NodeContext, blobs: LocalBlobs) {
     this.#context = context;
     this.#blobs = blobs;
     this.#expiry = context.routine(

@@ -8,7 +8,8 @@ import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import { isSkeinError } from '../../errors.ts';
 import type { BlobMessage, KeptState } from '../../protocol/blob-codec.ts';
 import type { NodeContext } from '../context.ts';
-import type { Blobs, Urgency } from './blobs.ts';
+import type { LocalBlobs } from './local-blobs.ts';
+import type { Urgency } from './transfer/wanted-blobs.ts';
 import { fetchAll } from './transfer/fetch-all.ts';
 import { KEEPS_MAX } from './limits.ts';
 import { recentMsOf } from './quota.ts';
@@ -36,7 +37,7 @@ const SUMMED_MAX = 128;
 
 export class Keeper {
   readonly #context: NodeContext;
-  readonly #blobs: Pick<Blobs, 'fetch' | 'get' | 'progress' | 'readWhole' | 'verify'>;
+  readonly #blobs: Pick<LocalBlobs, 'fetch' | 'get' | 'progress' | 'readWhole' | 'verify'>;
   /**
    * Copies that are being made, by what was asked. A request that wants the files compared is
    * another one than a request that does not.
@@ -50,7 +51,7 @@ export class Keeper {
 
   constructor(
     context: NodeContext,
-    blobs: Pick<Blobs, 'fetch' | 'get' | 'progress' | 'readWhole' | 'verify'>,
+    blobs: Pick<LocalBlobs, 'fetch' | 'get' | 'progress' | 'readWhole' | 'verify'>,
   ) {
     this.#context = context;
     this.#blobs = blobs;
@@ -129,7 +130,7 @@ export class Keeper {
   #bring(keeping: Keeping, cids: Iterable<Cid>, then: () => void): void {
     const open = new Set(cids);
     Object.assign(keeping, { open, next: then });
-    const checked: Pick<Blobs, 'fetch'> = {
+    const checked: Pick<LocalBlobs, 'fetch'> = {
       fetch: (cid, done, options) => this.#checkedFetch(cid, done, options),
     };
     const lives = (): boolean =>
@@ -156,7 +157,7 @@ export class Keeper {
    * Compares a blob that is here with its digests first. A damaged one is removed by that, and
    * fetched like any other.
    */
-  #checkedFetch(...[cid, done, options]: Parameters<Blobs['fetch']>): () => void {
+  #checkedFetch(...[cid, done, options]: Parameters<LocalBlobs['fetch']>): () => void {
     if (this.#blobs.get(cid) === undefined) return this.#blobs.fetch(cid, done, options);
     let giveUp: (() => void) | undefined;
     let over = false;

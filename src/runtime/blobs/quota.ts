@@ -1,10 +1,17 @@
 /** How long blobs are kept and what room they have. */
 import type { SkeinError } from '../../errors.ts';
-import type { NodeContext } from '../context.ts';
 import { RECENT_MS } from './limits.ts';
 
 /** What blobs may take of a disk: bytes, or a share of it in (0, 1]. */
 export type BlobQuota = { readonly bytes: number } | { readonly share: number };
+
+/** The settings of `NodeContext` that decide how long blobs are kept. */
+interface RetentionContext {
+  readonly init: {
+    readonly blobRetentionMs?: number;
+    readonly storage?: { readonly blobRecentMs?: number };
+  };
+}
 
 export const BLOB_QUOTA: BlobQuota = { share: 0.8 };
 export const BLOB_RETENTION_MS = 7 * 24 * 60 * 60_000;
@@ -13,11 +20,11 @@ export const BLOB_RETENTION_MS = 7 * 24 * 60 * 60_000;
  * For how long after its last use a blob is never removed: the cell may not know yet what it is
  * for.
  */
-export function recentMsOf({ init }: NodeContext): number {
+export function recentMsOf({ init }: RetentionContext): number {
   return init.storage?.blobRecentMs ?? RECENT_MS;
 }
 
-export function retentionMsOf({ init }: NodeContext): number {
+export function retentionMsOf({ init }: RetentionContext): number {
   return init.blobRetentionMs ?? BLOB_RETENTION_MS;
 }
 

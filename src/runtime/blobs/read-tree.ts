@@ -10,12 +10,12 @@ import { decodeDetailsInSlices } from '../../protocol/details-codec.ts';
 import { decodeTreeInSlices } from '../../protocol/tree-codec.ts';
 import type { NodeContext } from '../context.ts';
 import { inTurns } from '../turns.ts';
-import type { Blobs } from './blobs.ts';
+import type { LocalBlobs } from './local-blobs.ts';
 
 /** @param done gets BLOB_INVALID when the blob is no list. It is not called when the node stops. */
 export function readTree(
   context: NodeContext,
-  blobs: Pick<Blobs, 'readWhole'>,
+  blobs: Pick<LocalBlobs, 'readWhole'>,
   cid: Cid,
   done: (error: Error | undefined, files: readonly BlobFile[]) => void,
 ): void {
@@ -28,7 +28,7 @@ export function readTree(
  */
 export function readFiles(
   context: NodeContext,
-  blobs: Pick<Blobs, 'readWhole'>,
+  blobs: Pick<LocalBlobs, 'readWhole'>,
   ref: FilesRef,
   done: (error: Error | undefined, tree: FileTree) => void,
 ): void {
@@ -45,7 +45,7 @@ export function readFiles(
 
 function readSliced<T>(
   context: NodeContext,
-  blobs: Pick<Blobs, 'readWhole'>,
+  blobs: Pick<LocalBlobs, 'readWhole'>,
   cid: Cid,
   done: (error: Error | undefined, value: T) => void,
   nothing: T,

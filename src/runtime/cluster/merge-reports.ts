@@ -3,9 +3,9 @@
  * on every node of both cells. The log gets one line for each distinct obstacle.
  */
 import type { CellId } from '../../core/lib/ids.ts';
+import type { NoteLevel } from '../../ports/observer.ts';
 import { MERGES_TOLD_MAX } from '../../protocol/limits.ts';
 import type { MergeReport } from '../../protocol/messages.ts';
-import type { NodeContext } from '../context.ts';
 import { TROUBLE_TEXT_LENGTH_MAX } from '../limits.ts';
 
 /** A merge is no longer reported when nothing has concerned it for this long: the other cell is out of sight again. */
@@ -19,7 +19,11 @@ const LOGGED_MAX = 16;
  */
 export type MergeObstacle = 'unreachable' | 'waiting' | 'upgrade-needed' | 'too-large' | 'refused';
 
-type Context = Pick<NodeContext, 'now' | 'note'>;
+/** The part of `NodeContext` that merge reports use. */
+interface Context {
+  now(): number;
+  note(level: NoteLevel, event: string, message: string, data?: Record<string, unknown>): void;
+}
 
 export class Merge {
   readonly from: CellId;

@@ -13,7 +13,7 @@ import { moduleAt, type Checkpoint } from '../../core/cell/state/state.ts';
 import type { RunningClaim } from '../../core/cell/spec/types.ts';
 import type { Fence, NodeId } from '../../core/lib/ids.ts';
 import type { WorkMessage } from '../../protocol/messages.ts';
-import type { CopiesInit } from './copies.ts';
+import type { CopiesInit } from './copies-init.ts';
 import { LOOSE_ASKED_MAX } from '../blobs/limits.ts';
 import { rankedNodes } from '../blobs/ranked-nodes.ts';
 

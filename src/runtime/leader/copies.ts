@@ -33,7 +33,8 @@ import type { NodeContext } from '../context.ts';
 import type { Routine } from '../routine.ts';
 import { CheckpointIntake } from './checkpoint-intake.ts';
 import { Confirmations } from './confirmations.ts';
-import type { CopyEnd, CopyRequests } from '../blobs/copy-requests.ts';
+import type { CopiesInit } from './copies-init.ts';
+import type { CopyEnd } from '../blobs/copy-requests.ts';
 import {
   COPIES,
   COPIES_ASKED_MAX,
@@ -49,14 +50,6 @@ import {
 } from '../blobs/limits.ts';
 import { LooseCopies } from './loose-copies.ts';
 import { rankedNodes } from '../blobs/ranked-nodes.ts';
-
-export interface CopiesInit {
-  readonly context: NodeContext;
-  readonly requests: Pick<CopyRequests, 'ask'>;
-  readonly state: () => CellState;
-  readonly propose: (command: Command) => void;
-  readonly stamp: () => number;
-}
 
 /** A module whose files are on fewer nodes than they should be. */
 interface Short {

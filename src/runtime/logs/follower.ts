@@ -14,7 +14,7 @@ import type { LogEvent, LogPosition } from '../api.ts';
 import type { NodeContext } from '../context.ts';
 import { run } from '../flow.ts';
 import type { LogAnswer, LogAsks } from './asks.ts';
-import { lastLines } from './last-lines.ts';
+import { lastLines, type ReadLogBlob } from './last-lines.ts';
 import { LOG_AGAIN_MAX_MS, LOG_AGAIN_MS, LOG_PIECE_BYTES, LOG_RECORD_WAIT_MS } from './limits.ts';
 import { partOfTail, placeInBlob, wholeCharacters } from './stored.ts';
 import type { ExecutionLog, ModuleLogs } from './view.ts';
@@ -23,13 +23,7 @@ export interface FollowerInit {
   readonly context: NodeContext;
   readonly asks: LogAsks;
   readonly look: (done: (error: Error | undefined, logs?: ModuleLogs) => void) => void;
-  /** Part of a blob, fetched first if it is not here. */
-  readonly readBlob: (
-    log: NonNullable<ExecutionLog['log']>,
-    from: number,
-    length: number,
-    done: (error: Error | undefined, bytes?: Uint8Array) => void,
-  ) => void;
+  readonly readBlob: ReadLogBlob;
   /** Goes on until the module is final; else what is there now is all. */
   readonly follow: boolean;
   /** Only this attempt; 0 = all. */

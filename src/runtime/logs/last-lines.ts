@@ -5,15 +5,24 @@
  */
 import type { LogPosition } from '../api.ts';
 import { attempt, wait, type Flow } from '../flow.ts';
-import type { LogAnswer } from './asks.ts';
-import type { FollowerInit } from './follower.ts';
+import type { LogAnswer, LogAsks } from './asks.ts';
 import { LOG_LAST_BYTES_MAX, LOG_PIECE_BYTES } from './limits.ts';
 import { keptOf, partOfTail, placeInBlob, type Kept } from './stored.ts';
 import type { ExecutionLog } from './view.ts';
 
 const NEWLINE = 0x0a;
 
-export interface LastLinesInit extends Pick<FollowerInit, 'asks' | 'readBlob'> {
+/** Reads a byte range of a stored log, fetching the blob first if this node does not have it. */
+export type ReadLogBlob = (
+  log: NonNullable<ExecutionLog['log']>,
+  from: number,
+  length: number,
+  done: (error: Error | undefined, bytes?: Uint8Array) => void,
+) => void;
+
+export interface LastLinesInit {
+  readonly asks: LogAsks;
+  readonly readBlob: ReadLogBlob;
   readonly executions: readonly ExecutionLog[];
   readonly lines: number;
   /** Of what stands before this place; undefined = of all. */

@@ -1,6 +1,6 @@
 /** Fetches many blobs for one purpose, such as the files of a list. */
 import type { Cid } from '../../../core/lib/ids.ts';
-import type { Blobs, FetchOptions } from '../blobs.ts';
+import type { LocalBlobs, FetchOptions } from '../local-blobs.ts';
 import { WISHED_AT_ONCE } from '../limits.ts';
 
 /**
@@ -12,7 +12,7 @@ import { WISHED_AT_ONCE } from '../limits.ts';
  * @returns gives up the blobs that are not here yet. `done` is not called then.
  */
 export function fetchAll(
-  blobs: Pick<Blobs, 'fetch'>,
+  blobs: Pick<LocalBlobs, 'fetch'>,
   cids: Iterable<Cid>,
   options: FetchOptions,
   done: (error?: Error, cid?: Cid) => void,

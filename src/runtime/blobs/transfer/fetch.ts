@@ -23,19 +23,14 @@ import { attempt, run, wait, type Flow } from '../../flow.ts';
 import type { Answered, AskFailure, Asks } from './chunk-requests.ts';
 import { ChunkSet } from './chunk-set.ts';
 import { FetchPlan, type Pick, type Said } from './fetch-plan.ts';
-import { HolderSearch } from './holder-search.ts';
+import { HolderSearch, type HolderSearchInit } from './holder-search.ts';
 import { FIND_TIMEOUT_MS, HOLDER_REST_MS, INTERESTED_MAX } from '../limits.ts';
 import type { BlobRoom } from '../quota.ts';
 import { Trust } from './holder-trust.ts';
 
-export interface FetchInit {
-  readonly context: NodeContext;
+export interface FetchInit extends HolderSearchInit {
   readonly store: BlobStore;
   readonly asks: Asks;
-  readonly cid: Cid;
-  /** Nodes that should have the blob: they are asked before all others. More may be added. */
-  readonly holders: ReadonlySet<NodeId>;
-  readonly send: (to: NodeId, message: BlobMessage) => boolean;
   /**
    * Sets memory aside; all fetches share it. @returns false when there is none for so many bytes
    * now.

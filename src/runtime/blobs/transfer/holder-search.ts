@@ -1,15 +1,24 @@
 /** Asks other nodes whether they have a blob, again and again until somebody who fetches it knows enough. */
-import type { NodeId } from '../../../core/lib/ids.ts';
-import type { FetchInit } from './fetch.ts';
+import type { Cid, NodeId } from '../../../core/lib/ids.ts';
+import type { BlobMessage } from '../../../protocol/blob-codec.ts';
+import type { NodeContext } from '../../context.ts';
 import { FIND_AGAIN_MS, HINT_MS } from '../limits.ts';
 
+export interface HolderSearchInit {
+  readonly context: NodeContext;
+  readonly cid: Cid;
+  /** Nodes that are expected to have the blob and are queried first. The set may grow. */
+  readonly holders: ReadonlySet<NodeId>;
+  readonly send: (to: NodeId, message: BlobMessage) => boolean;
+}
+
 export class HolderSearch {
-  readonly #init: Pick<FetchInit, 'context' | 'cid' | 'holders' | 'send'>;
+  readonly #init: HolderSearchInit;
   readonly #startedAt: number;
   /** When each peer was asked last. */
   readonly #askedAt = new Map<NodeId, number>();
 
-  constructor(init: Pick<FetchInit, 'context' | 'cid' | 'holders' | 'send'>) {
+  constructor(init: HolderSearchInit) {
     this.#init = init;
     this.#startedAt = init.context.now();
   }

@@ -1,0 +1,41 @@
+/** The operations on a node's blobs that the components of `Blobs` use. */
+import type { Cid, NodeId } from '../../core/lib/ids.ts';
+import type { StoredBlob } from '../../ports/blobs.ts';
+import type { BlobRoom } from './quota.ts';
+import type { RateLimit } from './transfer/rate-limit.ts';
+import type { FetchDone, Urgency } from './transfer/wanted-blobs.ts';
+import type { VerifyDone } from './verifier.ts';
+
+export interface FetchOptions {
+  /** @default waited */
+  readonly urgency?: Urgency;
+  /** Whether the blob must survive a power failure once `done` is called. @default true */
+  readonly durable?: boolean;
+  /** Nodes that are expected to have the blob. They are queried first. */
+  readonly holders?: readonly NodeId[];
+}
+
+export interface BlobProgress {
+  readonly size: number;
+  readonly bytesHere: number;
+  readonly whole: boolean;
+}
+
+/** Implemented by `Blobs`, where each member is documented. */
+export interface LocalBlobs {
+  readonly room: BlobRoom;
+  readonly repairRate: RateLimit;
+  readonly removals: number;
+  get(cid: Cid): StoredBlob | undefined;
+  progress(cid: Cid): BlobProgress | undefined;
+  fetch(cid: Cid, done: FetchDone, options?: FetchOptions): () => void;
+  fetchForRepair(
+    cid: Cid,
+    ageMs: number,
+    source: NodeId,
+    done: (error: Error | undefined) => void,
+  ): () => void;
+  readWhole(cid: Cid, done: (error: Error | undefined, bytes?: Uint8Array) => void): void;
+  confirm(cid: Cid, done: (intact: boolean) => void): void;
+  verify(cid: Cid, done: VerifyDone): void;
+}
