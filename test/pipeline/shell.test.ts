@@ -8,6 +8,7 @@ import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { evaluateEnv } from '../../src/pipeline/expressions/expressions.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
 import { failure, folderWith } from './helpers.ts';
+import { withServiceScript } from '../../src/core/lib/service-script.ts';
 
 /** What each module prints, by its name. */
 async function printed(
@@ -21,16 +22,20 @@ async function printed(
   const said = modules.map(({ name, action, env: own }) => {
     assert.ok(action.type === 'run');
     const variables = evaluateEnv({ ...env, ...own }, { params: {}, needs: {} });
-    const output = execFileSync(shell.file, [...shell.options, '-c', action.command], {
-      cwd: path.join(folder, 'work'),
-      env: {
-        PATH: `${path.dirname(process.execPath)}:${shell.path}`,
-        SKEIN_OUTPUT: path.join(folder, 'output'),
-        SKEIN_PROGRESS: path.join(folder, 'progress'),
-        ...variables,
+    const output = execFileSync(
+      shell.file,
+      [...shell.options, '-c', withServiceScript(action.command)],
+      {
+        cwd: path.join(folder, 'work'),
+        env: {
+          PATH: `${path.dirname(process.execPath)}:${shell.path}`,
+          SKEIN_OUTPUT: path.join(folder, 'output'),
+          SKEIN_PROGRESS: path.join(folder, 'progress'),
+          ...variables,
+        },
+        encoding: 'utf8',
       },
-      encoding: 'utf8',
-    });
+    );
     return [name, output.trim()];
   });
   return Object.fromEntries(said) as Record<string, string>;
@@ -123,7 +128,7 @@ test('the progress of a module says which service it waits for', async (t) => {
     t,
     JSON.stringify({ modules: { a: { services, run: 'cat "$SKEIN_PROGRESS"' } } }),
   );
-  assert.equal(said['a'], 'waits for service db to be ready, 9 s at most\nservice db is ready');
+  assert.equal(said['a'], 'waiting up to 9 s for service db to be ready\nservice db is ready');
 });
 
 test('services need no bash', async (t) => {

@@ -2,7 +2,7 @@
  * `services` of a module: programs that are started before its command, in the same place, and end with it. They become a
  * part of the command, so that nodes know nothing of them: what a command leaves in the background ends with it anyway.
  */
-import { serviceWords } from '../../core/plan/explain/services.ts';
+import { STORED_SERVICE_PRELUDE } from '../../records/stored-services.ts';
 import { Fields, isReserved } from '../text/map-reader.ts';
 import type { InputEntry } from '../text/input.ts';
 import { serviceKeys } from '../model/keys.ts';
@@ -72,26 +72,10 @@ function readService(
   };
 }
 
-/** In what bash and a plain `sh` have in common: small systems have no other. */
-const START = [
-  // Without bash the system says which ports are in use, as Linux does.
-  'skein_open() { if [ -n "${BASH_VERSION:-}" ]; then (exec 3<>"/dev/tcp/127.0.0.1/$1") 2> /dev/null; else grep -qs ":$(printf %04X "$1") 0*:0000 0A" /proc/net/tcp /proc/net/tcp6; fi; }',
-  'skein_port() { skein_port=0; while [ "$skein_port" = 0 ] || skein_open "$skein_port"; do skein_port=$(($(od -An -N2 -tu2 /dev/urandom) % 20000 + 20000)); done; echo "$skein_port"; }',
-  'skein_run() { if command -v bash > /dev/null; then exec bash -eo pipefail -c "$1"; else exec sh -ec "$1"; fi; }',
-  // A question, not a step: as in any `if`, its last command answers it.
-  'skein_ready() { if [ -n "$1" ]; then if command -v bash > /dev/null; then bash -c "$1"; else sh -c "$1"; fi > /dev/null 2>&1; else [ -z "$2" ] || skein_open "$2"; fi; }',
-  // A full disk is no reason to fail here.
-  'skein_say() { echo "$1" 2> /dev/null >> "${SKEIN_PROGRESS:-/dev/null}" || :; }',
-  `skein_service() { skein_say "${serviceWords.waits('$1', '$2')}"`,
-  'skein_began=$(date +%s); (skein_run "$3") & skein_pid=$!',
-  `until skein_ready "$4" "$5"; do if ! kill -0 $skein_pid 2> /dev/null; then echo "${serviceWords.ended('$1')}" >&2; exit 1; fi`,
-  `if [ $(($(date +%s) - skein_began)) -ge "$2" ]; then echo "${serviceWords.late('$1', '$2')}" >&2; exit 1; fi`,
-  'sleep 0.1; done; skein_say "service $1 is ready"; }',
-].join('; ');
-
 /**
- * What stands in front of the command, on its line.
- * @param asShellText puts variables in place of expressions.
+ * Encodes services as the prefix of a command, on the command's first line. Cache keys and request
+ * keys depend on the result, so it may contain only frozen text and what the user wrote.
+ * @param asShellText Replaces expressions with environment variables.
  */
 export function startOf(
   services: readonly Service[],
@@ -108,5 +92,5 @@ export function startOf(
       `skein_service ${name} ${seconds} "$SKEIN_SERVICE_${at + 1}" "$SKEIN_READY_${at + 1}" "${port === '' ? '' : `$${port}`}"`,
     ];
   });
-  return { command: `${[START, ...parts].join('; ')}; `, env };
+  return { command: `${[STORED_SERVICE_PRELUDE, ...parts].join('; ')}; `, env };
 }

@@ -159,8 +159,8 @@ test('a service that is waited for, and one that failed', () => {
   const fence = at.cell.claim(at.run, 0, session);
   const saying = (message: string): string => at.why(0, { progress: () => ({ message }) });
   assert.equal(
-    saying('waits for service db to be ready, 60 s at most'),
-    'runs on node-x for 0 s (attempt 1 of 2); its command has not begun: it waits for service db to be ready, 60 s at most',
+    saying('waiting up to 60 s for service db to be ready'),
+    'runs on node-x for 0 s (attempt 1 of 2); its command has not started: waiting up to 60 s for service db to be ready',
   );
   assert.equal(saying('service db is ready'), 'runs on node-x for 0 s (attempt 1 of 2)');
   at.cell.result(at.run, 0, fence, {
@@ -169,14 +169,14 @@ test('a service that is waited for, and one that failed', () => {
   });
   assert.match(
     at.why(0),
-    /^next attempt .*: service db ended before it was ready, so its command did not begin\)$/,
+    /^next attempt .*: service db ended before it was ready, so the command did not start\)$/,
   );
   at.cell.now += 1_000;
   const late = { ...failed(), tail: 'service db was not ready within 60 s\nbye\n' };
   at.cell.result(at.run, 0, at.cell.claim(at.run, 0, session), late);
   assert.equal(
     at.why(0),
-    'MODULE_EXIT; service db was not ready within 60 s, so its command did not begin',
+    'MODULE_EXIT; service db was not ready within 60 s, so the command did not start',
   );
 });
 

@@ -1,35 +1,27 @@
 /**
- * What is known of the `services` of a module. They are a part of its command (`pipeline/fields/services.ts`), so nodes know of them
- * only what that says: as its progress while it waits for one, and as a printed line when one fails.
+ * Explains modules that are held up by their services. Services start inside the module's command,
+ * so their state is known only from its progress and from what it printed.
  */
 import type { Outcome } from '../../cell/spec/types.ts';
-
-/** @param name, seconds may be variables of the shell. */
-export const serviceWords = {
-  waits: (name: string, seconds: string): string =>
-    `waits for service ${name} to be ready, ${seconds} s at most`,
-  ended: (name: string): string => `service ${name} ended before it was ready`,
-  late: (name: string, seconds: string): string =>
-    `service ${name} was not ready within ${seconds} s`,
-} as const;
+import { serviceMessages } from '../../lib/service-script.ts';
 
 const NAME = String.raw`[\w.-]+`;
 const SECONDS = String.raw`\d+`;
-const waits = new RegExp(`^${serviceWords.waits(NAME, SECONDS)}$`);
-// The service may have left a line unended before it, and may print more behind it.
+const waiting = new RegExp(`^${serviceMessages.waiting(NAME, SECONDS)}$`);
+// The service's own output may precede the message on the same line, and follow it on later lines.
 const failed = new RegExp(
-  `(?:${serviceWords.ended(NAME)}|${serviceWords.late(NAME, SECONDS)})$`,
+  `(?:${serviceMessages.exited(NAME)}|${serviceMessages.timedOut(NAME, SECONDS)})$`,
   'm',
 );
 
-/** @param progress what an execution said last. @returns '' when it waits for none. */
+/** Describes the service that an execution is waiting for, given its progress message, or ''. */
 export function awaitedService(progress = ''): string {
-  return waits.test(progress) ? `its command has not begun: it ${progress}` : '';
+  return waiting.test(progress) ? `its command has not started: ${progress}` : '';
 }
 
-/** @returns '' when it has not failed for a service. */
+/** Describes the service that made an execution fail, or returns ''. */
 export function failedService(outcome: Outcome | null): string {
   if (outcome?.error?.code !== 'MODULE_EXIT' || outcome.exitCode !== 1) return '';
   const found = failed.exec(outcome.tail);
-  return found === null ? '' : `${found[0]}, so its command did not begin`;
+  return found === null ? '' : `${found[0]}, so the command did not start`;
 }

@@ -39,6 +39,7 @@ import { SupervisorLink } from './supervisor-link.ts';
 import { contextOf, headOf, tellsMemory } from './execution-message.ts';
 import { toldCaches, toldFiles } from './file-sender.ts';
 import { commandFolder } from '../workdir/working-directory.ts';
+import { withServiceScript } from '../../../core/lib/service-script.ts';
 
 /** An execution with less on the disk is not what fills it. */
 const LARGEST_BYTES_MIN = 1024 * 1024;
@@ -122,7 +123,7 @@ export class Supervised {
   start(active: Active, action: SupervisedAction, env: Env): void {
     this.#requireSupervisor();
     try {
-      if (action.type === 'run') this.#startCommand(active, action.command, env);
+      if (action.type === 'run') this.#startCommand(active, withServiceScript(action.command), env);
       else this.#startCall(active, action, env);
     } catch (error) {
       this.#forget(active);
