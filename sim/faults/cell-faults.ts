@@ -1,5 +1,5 @@
 /** What makes cells part and meet: long cuts, machines that are off for long, the words of people, merges that are broken off. */
-import { absentNodes } from '../../src/core/cell/merge/diverged-cells.ts';
+import { absentNodes } from '../../src/core/cell/rules/diverged-cells.ts';
 import type { Cluster } from '../cluster.ts';
 import type { FaultBench, FaultKind } from './injector.ts';
 import type { PartingMix } from './split-brain.ts';

@@ -1,5 +1,5 @@
 /** Evaluates what stands behind `if` in a pipeline, for the node that leads. */
-import type { ItemSource } from '../core/cell/rules/foreach.ts';
+import type { ItemSource } from '../core/cell/state/foreach.ts';
 import type { NeedEnd } from '../core/cell/state/dependency-results.ts';
 import type { Json } from '../core/cell/spec/types.ts';
 import type { Slice } from '../core/lib/slice.ts';

@@ -1,7 +1,7 @@
 /** Claims for a worker, by hand: the leader writes one for each module that it hands out. */
 import { HOLDERS_MAX, NEED_FAILURES_MAX } from '../core/cell/spec/limits.ts';
 import { results, type NeedEnd } from '../core/cell/state/dependency-results.ts';
-import type { ItemSource } from '../core/cell/rules/foreach.ts';
+import type { ItemSource } from '../core/cell/state/foreach.ts';
 import type { FilesRef, Json } from '../core/cell/spec/types.ts';
 import type { Fence, NodeId, RunNumber } from '../core/lib/ids.ts';
 import { flat, type Reader } from './reader.ts';

@@ -3,7 +3,7 @@
  * written numbers; a log below level 2 has no times of executions.
  */
 import { bareFiles, bareOutcome } from '../core/cell/spec/files.ts';
-import type { ItemSource } from '../core/cell/rules/foreach.ts';
+import type { ItemSource } from '../core/cell/state/foreach.ts';
 import type { Command, ResultItem } from '../core/cell/spec/types.ts';
 import { changed } from '../records/level.ts';
 import type { AssignItem, WorkMessage } from './messages.ts';

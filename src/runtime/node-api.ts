@@ -1,5 +1,5 @@
 /** The promise face of a node (api.ts) over the callbacks of the runtime. */
-import { absentNodes } from '../core/cell/merge/diverged-cells.ts';
+import { absentNodes } from '../core/cell/rules/diverged-cells.ts';
 import type { NodeId, RunId } from '../core/lib/ids.ts';
 import { nodeOfMember } from '../core/lib/ids.ts';
 import { uuidV7 } from '../core/lib/uuid-v7.ts';

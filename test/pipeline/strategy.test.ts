@@ -1,7 +1,7 @@
 /** Goal: a matrix gives the combinations that it gives in GitHub Actions, and each may ask for another node. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { moduleTitle } from '../../src/core/cell/spec/item-names.ts';
+import { moduleTitle } from '../../src/core/cell/state/item-names.ts';
 import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import type { Json } from '../../src/core/cell/spec/types.ts';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';

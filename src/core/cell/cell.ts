@@ -21,12 +21,12 @@ import { raiseLevel } from './rules/migration.ts';
 import { nodeDrain, queuePause, runPause } from './rules/pause.ts';
 import { ok, refuse, type Applied } from './spec/reply.ts';
 import { results } from './rules/results.ts';
-import { addAbsent, endRival, insist, vouch } from './merge/diverged-cells.ts';
+import { addAbsent, endRival, insist, vouch } from './rules/diverged-cells.ts';
 import { reuse } from './rules/reuse.ts';
 import { sessionExpire, sessionOpen } from './rules/sessions.ts';
 import { isRunFinal, timeAfter, type CellState } from './state/state.ts';
 import { prepareSubmit, submit, submitPart, type PreparedRun } from './rules/submit.ts';
-import { put, remove } from './tables/rows.ts';
+import { put, remove } from './rules/table-rows.ts';
 import type { CellEvent, Command } from './spec/types.ts';
 import { applyOnce } from './state/writes.ts';
 

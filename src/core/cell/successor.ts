@@ -10,7 +10,7 @@ import { leapFences } from './merge/fences.ts';
 import { forgetNames, passEvents, renameUncertain } from './state/lineage.ts';
 import { raiseLevel } from './rules/migration.ts';
 import type { Writable } from './state/mutate.ts';
-import { addAbsent } from './merge/diverged-cells.ts';
+import { addAbsent } from './rules/diverged-cells.ts';
 import { isRunFinal, type CellState, type RunRecord } from './state/state.ts';
 
 export interface Succession {

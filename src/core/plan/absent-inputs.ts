@@ -2,7 +2,7 @@
 import { specOf } from '../cell/state/accessors.ts';
 import { isNotMadeAgain, presentHolders } from '../cell/state/copies.ts';
 import { filesOf } from '../cell/spec/files.ts';
-import { listedFile, producersOf } from '../cell/rules/foreach.ts';
+import { listedFile, producersOf } from '../cell/state/foreach.ts';
 import { readyAt } from '../cell/state/execution-history.ts';
 import type { CellState, ModuleRecord } from '../cell/state/state.ts';
 import { LOST_INPUTS_WAIT_MS } from './limits.ts';

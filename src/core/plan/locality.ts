@@ -1,7 +1,7 @@
 /** How much of a module's inputs a node would have to fetch: the files that it needs and is not known to have. */
 import { specOf } from '../cell/state/accessors.ts';
 import { filesOf, filesOfParam } from '../cell/spec/files.ts';
-import { listedFile, producersOf } from '../cell/rules/foreach.ts';
+import { listedFile, producersOf } from '../cell/state/foreach.ts';
 import type { ModuleRecord } from '../cell/state/state.ts';
 import type { FilesRef, ResultItem } from '../cell/spec/types.ts';
 import type { Cid, NodeId } from '../lib/ids.ts';

@@ -1,7 +1,7 @@
 /** Some items of a list, or combinations of a matrix: `skein run FILE --only 'test (linux, 22)'`. */
 import { seesItsPlace } from '../../core/cell/rules/cache.ts';
 import type { ForeachSource } from '../../core/cell/spec/foreach-spec.ts';
-import { distinct, valueName } from '../../core/cell/spec/item-names.ts';
+import { distinct, valueName } from '../../core/cell/state/item-names.ts';
 import { ITEM_NAME_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
 import type { Json, ModuleSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';

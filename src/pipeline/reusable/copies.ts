@@ -2,7 +2,7 @@
  * A pipeline that is used once for each item of a list: its modules are put in so many times, as `deploy (eu)/push`. How many
  * there are has to be known when the run is submitted.
  */
-import { valueName } from '../../core/cell/spec/item-names.ts';
+import { valueName } from '../../core/cell/state/item-names.ts';
 import { clip } from '../../core/cell/state/mutate.ts';
 import type { Json } from '../../core/cell/spec/types.ts';
 import { rawNumber, type Noted } from '../../core/lib/written.ts';

@@ -5,7 +5,7 @@ import {
   type ModuleRecord,
   type RunRecord,
 } from '../../core/cell/state/state.ts';
-import { moduleTitle } from '../../core/cell/spec/item-names.ts';
+import { moduleTitle } from '../../core/cell/state/item-names.ts';
 import { findRun, isLatest, moduleName, runsNewestFirst } from '../../core/cell/state/accessors.ts';
 import { Explainer, type ExplainInit } from '../../core/plan/explain/explain.ts';
 import { workLoss } from '../../core/plan/explain/loss.ts';

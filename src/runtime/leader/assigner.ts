@@ -14,8 +14,8 @@ import {
   producersOf,
   valuesForItem,
   valuesOfNeed,
-} from '../../core/cell/rules/foreach.ts';
-import { moduleTitle } from '../../core/cell/spec/item-names.ts';
+} from '../../core/cell/state/foreach.ts';
+import { moduleTitle } from '../../core/cell/state/item-names.ts';
 import { HOLDERS_MAX, NEED_FAILURES_MAX } from '../../core/cell/spec/limits.ts';
 import { mayLackNeeds, needEnd, type NeedEnd } from '../../core/cell/state/dependency-results.ts';
 import { idempotencyKeyOf } from '../../core/cell/state/idempotency.ts';

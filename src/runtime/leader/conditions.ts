@@ -3,7 +3,7 @@
  * so that heartbeats continue however many conditions there are, and runs take turns, so that none delays the others for long.
  */
 import { specOf } from '../../core/cell/state/accessors.ts';
-import { itemsAhead, valuesOfNeed } from '../../core/cell/rules/foreach.ts';
+import { itemsAhead, valuesOfNeed } from '../../core/cell/state/foreach.ts';
 import { inputsHashOfModule } from '../../core/cell/state/inputs.ts';
 import { ERROR_MESSAGE_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
 import { clip } from '../../core/cell/state/mutate.ts';

@@ -5,7 +5,7 @@
  * finds it out anew.
  */
 import type { Fence, LogIndex, NodeId, RunNumber, SessionId } from '../../core/lib/ids.ts';
-import { ownFailure } from '../../core/cell/spec/outcome.ts';
+import { ownFailure } from '../../core/cell/rules/outcome.ts';
 import { openNeeds, specOf } from '../../core/cell/state/accessors.ts';
 import { isFreeWhenLost } from '../../core/cell/rules/claims.ts';
 import type { CellState, RunRecord } from '../../core/cell/state/state.ts';

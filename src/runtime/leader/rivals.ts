@@ -1,8 +1,8 @@
 /**
- * Ends the wait for cells that may have executed what this one has, too (`core/cell/merge/diverged-cells.ts`). When nobody can lead such a cell
+ * Ends the wait for cells that may have executed what this one has, too (`core/cell/rules/diverged-cells.ts`). When nobody can lead such a cell
  * any more its last executions live on for as long as an unanswered node goes on; that time counts from when this leader saw it.
  */
-import { isSilent } from '../../core/cell/merge/diverged-cells.ts';
+import { isSilent } from '../../core/cell/rules/diverged-cells.ts';
 import type { Rival } from '../../core/cell/state/lineage.ts';
 import type { CellId, NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';

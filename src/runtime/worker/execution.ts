@@ -11,7 +11,7 @@ import type {
 } from '../../core/cell/spec/types.ts';
 import type { RunId } from '../../core/lib/ids.ts';
 import type { Execution } from '../../ports/executor.ts';
-import { listedOutputs, type ItemSource } from '../../core/cell/rules/foreach.ts';
+import { listedOutputs, type ItemSource } from '../../core/cell/state/foreach.ts';
 import type { Noted } from '../../core/lib/written.ts';
 import { legacyKey } from '../../core/cell/state/idempotency.ts';
 import { seenParams } from '../../core/cell/spec/visible-params.ts';

@@ -4,7 +4,7 @@
  */
 import { clip } from '../../core/cell/state/mutate.ts';
 import { fieldsOfItems } from '../../core/cell/spec/foreach-spec.ts';
-import { valueName } from '../../core/cell/spec/item-names.ts';
+import { valueName } from '../../core/cell/state/item-names.ts';
 import type { Outcome } from '../../core/cell/spec/types.ts';
 import type { Execution, ExecutionItem } from '../../ports/executor.ts';
 

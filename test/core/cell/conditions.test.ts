@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { CANCELLED, FAILURE, SUCCESS } from '../../../src/core/cell/state/conditions.ts';
-import { valuesOfNeed } from '../../../src/core/cell/rules/foreach.ts';
+import { valuesOfNeed } from '../../../src/core/cell/state/foreach.ts';
 import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
 import { UNDER_ALL } from '../../../src/core/cell/spec/limits.ts';
 import { needEnd } from '../../../src/core/cell/state/dependency-results.ts';

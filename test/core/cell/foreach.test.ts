@@ -7,7 +7,7 @@ import {
   itemSource,
   valuesForItem,
   valuesOfNeed,
-} from '../../../src/core/cell/rules/foreach.ts';
+} from '../../../src/core/cell/state/foreach.ts';
 import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
 import { specProblem } from '../../../src/core/cell/spec/run-spec.ts';
 import { fromSections, stateHash, toSections } from '../../../src/core/cell/snapshot/snapshot.ts';

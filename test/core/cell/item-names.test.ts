@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { fileNames } from '../../../src/core/cell/spec/file-names.ts';
-import { itemName, moduleTitle } from '../../../src/core/cell/spec/item-names.ts';
+import { itemName, moduleTitle } from '../../../src/core/cell/state/item-names.ts';
 import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import { LISTED_NAMES_LENGTH_MAX } from '../../../src/core/cell/spec/limits.ts';
 import type { Outcome } from '../../../src/core/cell/spec/types.ts';

@@ -5,7 +5,7 @@ import * as fc from 'fast-check';
 import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import { TOMBSTONES_MAX, WRITES_MAX } from '../../../src/core/cell/spec/limits.ts';
 import { mergeTable } from '../../../src/core/cell/tables/merge.ts';
-import { putRow } from '../../../src/core/cell/tables/rows.ts';
+import { putRow } from '../../../src/core/cell/rules/table-rows.ts';
 import { readTable, tablePlain } from '../../../src/core/cell/tables/snapshot.ts';
 import { deleteRows, emptyTable, type Table } from '../../../src/core/cell/tables/table.ts';
 import { cellId, nodeId } from '../../../src/core/lib/ids.ts';

@@ -6,7 +6,7 @@
 import { mutant } from '../../lib/mutants.ts';
 import { cancelledFor, hasEffects } from '../state/accessors.ts';
 import { cancelRun } from '../rules/finish.ts';
-import { groupKeyOf, sortGroup } from '../rules/groups.ts';
+import { groupKeyOf, sortGroup } from '../state/groups.ts';
 import { homeOf } from '../state/lineage.ts';
 import { editRun } from '../state/mutate.ts';
 import { countOf, isRunFinal, type CellState, type RunRecord } from '../state/state.ts';

@@ -37,7 +37,7 @@ import {
   type ForeignRequest,
 } from '../state/requests.ts';
 import { readForeignRun, readPause } from '../snapshot/restore.ts';
-import { absentNodes, addAbsent, setRival } from './diverged-cells.ts';
+import { absentNodes, addAbsent, setRival } from '../rules/diverged-cells.ts';
 import { isFinal, isRunFinal, type CellState, type Pause, type RunRecord } from '../state/state.ts';
 import {
   isForgottenTwin,
@@ -48,7 +48,7 @@ import {
   twinKey,
 } from '../rules/duplicate-runs.ts';
 import type { CellEvent, Command } from '../spec/types.ts';
-import { mergeTables } from '../tables/rows.ts';
+import { mergeTables } from '../rules/table-rows.ts';
 import { readTables, tablesPlain } from '../tables/snapshot.ts';
 import { readWrites, rememberWrites, writesPlain } from '../state/writes.ts';
 

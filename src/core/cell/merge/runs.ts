@@ -7,8 +7,8 @@ import { forgetResultsOf } from '../rules/cache.ts';
 import { awaitCarrier, isUnderWay } from '../rules/carried-claims.ts';
 import { raiseFences } from './fences.ts';
 import { cancelRun, maybeEndRun, moduleEvent } from '../rules/finish.ts';
-import { producersOf } from '../rules/foreach.ts';
-import { lastTurn } from '../rules/groups.ts';
+import { producersOf } from '../state/foreach.ts';
+import { lastTurn } from '../state/groups.ts';
 import { setHomes, type Home } from '../state/lineage.ts';
 import { editModule, editRun } from '../state/mutate.ts';
 import { topologicalOrder } from '../spec/needs.ts';
@@ -23,7 +23,7 @@ import type { CellEvent } from '../spec/types.ts';
 import { pairs, sameResults, sayOneTwice, takeResults } from './shared-run.ts';
 import { passOnCancel, settleDuplicates } from './duplicates.ts';
 import { cancelOvertaken, placeInGroup } from './group-order.ts';
-import { keepHistory, keepResult, resultOf } from './results.ts';
+import { keepHistory, keepResult, resultOf } from '../rules/foreign-results.ts';
 
 /** Adds a run that this cell does not have. @param cancelled why it was cancelled here, if it was. */
 export function importRun(

@@ -19,10 +19,10 @@ import {
   setOutcome,
   setPhase,
 } from '../state/mutate.ts';
-import { ownFailure, printedOf } from '../spec/outcome.ts';
+import { ownFailure, printedOf } from './outcome.ts';
 import { memoryForNext, raiseMemory } from '../state/raised-memory.ts';
 import { restPhase } from '../state/waves.ts';
-import { isWorthRetry, retryWaitMs } from '../spec/retry.ts';
+import { isWorthRetry, retryWaitMs } from './retry.ts';
 import type { CellState, ModuleRecord } from '../state/state.ts';
 import type { CellEvent, EarlierExecution, Outcome } from '../spec/types.ts';
 

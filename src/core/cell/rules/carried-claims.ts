@@ -4,7 +4,7 @@
  */
 import type { Fence, NodeId } from '../../lib/ids.ts';
 import { findRun, specOf } from '../state/accessors.ts';
-import { aheadOf } from './groups.ts';
+import { aheadOf } from '../state/groups.ts';
 import { editModule } from '../state/mutate.ts';
 import { modulePolicy } from '../spec/policy.ts';
 import { hasFreeSeat } from '../state/permits.ts';

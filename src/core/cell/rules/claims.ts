@@ -11,7 +11,7 @@ import { fenceAt } from '../state/lineage.ts';
 import { ITEMS_PER_ENTRY_MAX } from '../spec/limits.ts';
 import { dropClaim, editModule, editRun, keepPast, setClaim } from '../state/mutate.ts';
 import { nodeProblem } from '../state/node-capacity.ts';
-import { ownFailure } from '../spec/outcome.ts';
+import { ownFailure } from './outcome.ts';
 import { keepsTimes, readyAt } from '../state/execution-history.ts';
 import { isExclusive } from '../spec/policy.ts';
 import { refuse, type Applied } from '../spec/reply.ts';

@@ -6,7 +6,7 @@ import { begin, endModule, maybeEndRun, releaseBehind } from './finish.ts';
 import { inputsHashOfModule } from '../state/inputs.ts';
 import { FOREACH_ITEMS_MAX, ITEMS_PER_ENTRY_MAX, UNDER_ALL } from '../spec/limits.ts';
 import { editRun, setOutcome } from '../state/mutate.ts';
-import { ownFailure } from '../spec/outcome.ts';
+import { ownFailure } from './outcome.ts';
 import { ok, refuse, type Applied } from '../spec/reply.ts';
 import { moduleAt, type CellState, type ModuleRecord } from '../state/state.ts';
 import type { CellEvent, Command, Decision } from '../spec/types.ts';

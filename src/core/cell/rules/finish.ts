@@ -24,11 +24,11 @@ import {
 } from '../state/conditions.ts';
 import { clip, dropClaim, editModule, editRun, setOutcome, setPhase } from '../state/mutate.ts';
 import { liveFences, moduleName, specOf } from '../state/accessors.ts';
-import { appendItems, countItems, expansionOf, itemsOf } from './foreach.ts';
-import { leaveGroup, waitsForTurn } from './groups.ts';
-import { recordDeferred } from '../merge/results.ts';
-import { ownFailure } from '../spec/outcome.ts';
-import { titleInLog } from '../spec/item-names.ts';
+import { appendItems, countItems, expansionOf, itemsOf } from '../state/foreach.ts';
+import { leaveGroup, waitsForTurn } from '../state/groups.ts';
+import { recordDeferred } from './foreign-results.ts';
+import { ownFailure } from './outcome.ts';
+import { titleInLog } from '../state/item-names.ts';
 import {
   isFinal,
   isRunFinal,
@@ -40,7 +40,7 @@ import {
   type ModuleRecord,
   type RunRecord,
 } from '../state/state.ts';
-import { summarise } from '../state/summary.ts';
+import { summarise } from './summary.ts';
 import { deleteRows } from '../tables/table.ts';
 import type { CellEvent, ModulePhase, Outcome, RunPhase } from '../spec/types.ts';
 import { nextWave, restPhase, type Waves } from '../state/waves.ts';

@@ -7,7 +7,7 @@ import type { NodeId } from '../../lib/ids.ts';
 import { TABLES_LEVEL } from '../spec/level.ts';
 import { editRun, type Writable } from '../state/mutate.ts';
 import { isRunFinal, type CellState, type Pause, type RunRecord } from '../state/state.ts';
-import { mergeTables } from '../tables/rows.ts';
+import { mergeTables } from './table-rows.ts';
 import { emptyTables, type Tables } from '../tables/snapshot.ts';
 import { emptyTable, newRow, type Table } from '../tables/table.ts';
 import { encodeValue } from '../tables/values.ts';

@@ -13,7 +13,7 @@ import { lowerAllMemory } from '../state/raised-memory.ts';
 import { ok, refuse, type Applied } from '../spec/reply.ts';
 import { isRunFinal, type CellState, type Pause, type RunRecord } from '../state/state.ts';
 import { mergeTable } from '../tables/merge.ts';
-import { pauseOf, put, putRow, remove, writeOf } from '../tables/rows.ts';
+import { pauseOf, put, putRow, remove, writeOf } from './table-rows.ts';
 import { deleteRows, emptyTable } from '../tables/table.ts';
 import { encodeValue } from '../tables/values.ts';
 import type { CellEvent, Command } from '../spec/types.ts';

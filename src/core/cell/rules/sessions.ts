@@ -18,7 +18,7 @@ import { undrainDeparted } from './pause.ts';
 import { lowerAllMemory } from '../state/raised-memory.ts';
 import { fitOf } from '../spec/record-check.ts';
 import { ok, refuse, type Applied } from '../spec/reply.ts';
-import { nodeCameOver } from '../merge/diverged-cells.ts';
+import { nodeCameOver } from './diverged-cells.ts';
 import { endingsAreOver, moveEnding } from '../state/permits.ts';
 import { isFinal, moduleAt, type CellState, type SessionRecord } from '../state/state.ts';
 import type { CellEvent, Command, RunningClaim } from '../spec/types.ts';

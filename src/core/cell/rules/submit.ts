@@ -6,7 +6,7 @@ import { assert } from '../../lib/assert.ts';
 import { runOfEntry, type LogIndex } from '../../lib/ids.ts';
 import type { Slice } from '../../lib/slice.ts';
 import { cancelRun, expandFirst, moduleEvent } from './finish.ts';
-import { joinGroup, lastTurn, waitingIn, waitsForTurn } from './groups.ts';
+import { joinGroup, lastTurn, waitingIn, waitsForTurn } from '../state/groups.ts';
 import { touchPipeline } from '../state/duration-history.ts';
 import { TABLES_LEVEL } from '../spec/level.ts';
 import { GROUP_WAITING_MAX, LIVE_MODULES_MAX, LIVE_RUNS_MAX } from '../spec/limits.ts';

@@ -5,8 +5,8 @@
 import { readCheckpointPlain } from '../rules/checkpoints.ts';
 import { countUnmet, isDone } from '../state/conditions.ts';
 import { readLogRef } from '../spec/files.ts';
-import { appendItems, expansionOf } from '../rules/foreach.ts';
-import { joinGroup, sortGroup } from '../rules/groups.ts';
+import { appendItems, expansionOf } from '../state/foreach.ts';
+import { joinGroup, sortGroup } from '../state/groups.ts';
 import { SkeinError } from '../../../errors.ts';
 import {
   CLAIMS_PER_BATCH_MAX,
@@ -19,7 +19,7 @@ import {
 } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { PlainReader, damaged, type Plain } from '../../lib/plain.ts';
-import { valuesBytes } from '../state/summary.ts';
+import { valuesBytes } from '../rules/summary.ts';
 import { isHedgeable } from '../rules/hedges.ts';
 import { fenceAt, homeOf, publicIdOf, readKin, type Home } from '../state/lineage.ts';
 import { LEVEL, TABLES_LEVEL } from '../spec/level.ts';
@@ -30,7 +30,7 @@ import {
   UNDER_ALL,
 } from '../spec/limits.ts';
 import { tailsOf, type Writable } from '../state/mutate.ts';
-import { readMergeFields } from '../merge/snapshot.ts';
+import { readMergeFields } from './merge-fields.ts';
 import { readBeginning, readMemory, readOutcome } from '../spec/outcome-encoding.ts';
 import { requestEntry } from '../state/requests.ts';
 import { raiseMemory } from '../state/raised-memory.ts';

@@ -12,7 +12,7 @@ import { checkpointPlain } from '../rules/checkpoints.ts';
 import { logPlain } from '../spec/files.ts';
 import { kinPlain } from '../state/lineage.ts';
 import { SNAPSHOT_FORMAT, SNAPSHOT_FORMAT_MIN } from '../spec/limits.ts';
-import { mergeFieldsPlain } from '../merge/snapshot.ts';
+import { mergeFieldsPlain } from './merge-fields.ts';
 import { beginningPlain, memoryPlain, outcomePlain } from '../spec/outcome-encoding.ts';
 import { specPlain } from '../spec/spec-encoding.ts';
 import {

@@ -1,7 +1,7 @@
 /** What stands between a ready module and a claim, whatever the node: pauses, the limits of its run and its own. */
 import { mutant } from '../../lib/mutants.ts';
 import { liveClaims } from './accessors.ts';
-import { aheadOf } from '../rules/groups.ts';
+import { aheadOf } from './groups.ts';
 import { runPolicy } from '../spec/policy.ts';
 import { waitsWithGroup, yieldProblem } from './remote-executions.ts';
 import { fullLimit } from './permits.ts';

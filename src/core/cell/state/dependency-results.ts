@@ -1,7 +1,7 @@
 /** How what a module needs has ended, as expressions and functions see it: in GitHub's words. */
 import { moduleName, specOf } from './accessors.ts';
 import { isFault } from './conditions.ts';
-import { producersOf } from '../rules/foreach.ts';
+import { producersOf } from './foreach.ts';
 import { NEED_FAILURES_MAX } from '../spec/limits.ts';
 import type { ModuleRecord, RunRecord } from './state.ts';
 

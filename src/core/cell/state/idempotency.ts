@@ -7,7 +7,7 @@ import { jsonText } from '../../lib/json-text.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { moduleName } from './accessors.ts';
 import { paramsThatCount } from '../spec/files.ts';
-import { hashItem } from '../rules/foreach.ts';
+import { hashItem } from './foreach.ts';
 import { inputsHashOfModule } from './inputs.ts';
 import { TABLES_LEVEL } from '../spec/level.ts';
 import { declaredParams } from '../spec/source.ts';

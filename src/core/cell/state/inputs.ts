@@ -8,7 +8,7 @@ import { Hasher } from '../../lib/hash.ts';
 import { jsonText } from '../../lib/json-text.ts';
 import type { RunNumber } from '../../lib/ids.ts';
 import { openNeeds } from './accessors.ts';
-import { hashItem, isOnlyList, itemsOf, producersOf } from '../rules/foreach.ts';
+import { hashItem, isOnlyList, itemsOf, producersOf } from './foreach.ts';
 import { isFinal, moduleAt, type CellState, type ModuleRecord, type RunRecord } from './state.ts';
 import type { ModuleSpec, Outcome } from '../spec/types.ts';
 

@@ -5,8 +5,8 @@
  */
 import { assert } from '../../lib/assert.ts';
 import { specOf } from './accessors.ts';
-import { isOwnKey, parallelLimits } from '../rules/foreach.ts';
-import { tellTurn } from '../rules/groups.ts';
+import { isOwnKey, parallelLimits } from './foreach.ts';
+import { tellTurn } from './groups.ts';
 import type { Fence, SessionId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { ENDING_CLAIMS_MAX } from '../spec/limits.ts';

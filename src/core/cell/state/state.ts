@@ -17,7 +17,7 @@ import type {
 import type { Mutants } from '../../lib/mutants.ts';
 import type { Plain } from '../../lib/plain.ts';
 import type { Slice } from '../../lib/slice.ts';
-import type { Group } from '../rules/groups.ts';
+import type { Group } from './groups.ts';
 import { NOW_MAX_MS } from '../spec/limits.ts';
 import type { Requirement } from '../spec/matching.ts';
 import { noKin, type Home, type Kin } from './lineage.ts';
@@ -246,7 +246,7 @@ export interface Flow {
   ending: Ending | null;
 }
 
-/** The result of a module that succeeded in another cell (`merge/results.ts`). */
+/** The result of a module that succeeded in another cell (`rules/foreign-results.ts`). */
 export interface ForeignResult extends Pick<
   ModuleRecord,
   'template' | 'item' | 'holders' | 'nodeId' | 'attempt' | 'startedAt' | 'finishedAt'

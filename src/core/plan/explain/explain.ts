@@ -4,8 +4,8 @@
  */
 import { moduleName, openNeeds, specOf } from '../../cell/state/accessors.ts';
 import { isFault } from '../../cell/state/conditions.ts';
-import { itemsText } from '../../cell/rules/foreach.ts';
-import { titlesField } from '../../cell/spec/item-names.ts';
+import { itemsText } from '../../cell/state/foreach.ts';
+import { titlesField } from '../../cell/state/item-names.ts';
 import { limitsOf } from '../../cell/state/permits.ts';
 import {
   countOf,

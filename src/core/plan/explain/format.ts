@@ -1,5 +1,5 @@
 /** The words of explanations: lists, spans of time, sizes, who is where. */
-import { moduleTitle } from '../../cell/spec/item-names.ts';
+import { moduleTitle } from '../../cell/state/item-names.ts';
 import type { CellState, ModuleRecord } from '../../cell/state/state.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import { NAMES_SHOWN_MAX } from '../limits.ts';

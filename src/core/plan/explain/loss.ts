@@ -4,7 +4,7 @@
  */
 import { liveFences, specOf } from '../../cell/state/accessors.ts';
 import { areFilesMissed, presentHolders, takenFiles } from '../../cell/state/copies.ts';
-import { listedFile, producersOf } from '../../cell/rules/foreach.ts';
+import { listedFile, producersOf } from '../../cell/state/foreach.ts';
 import type { Requirement } from '../../cell/spec/matching.ts';
 import { sessionFits } from '../../cell/state/node-capacity.ts';
 import {

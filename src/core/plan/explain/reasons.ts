@@ -10,12 +10,12 @@ import {
 import { liveClaims, moduleName, specOf } from '../../cell/state/accessors.ts';
 import { conditionText, isMet } from '../../cell/state/conditions.ts';
 import { isNotMadeAgain } from '../../cell/state/copies.ts';
-import { isOwnKey, itemsText } from '../../cell/rules/foreach.ts';
-import { aheadOf } from '../../cell/rules/groups.ts';
+import { isOwnKey, itemsText } from '../../cell/state/foreach.ts';
+import { aheadOf } from '../../cell/state/groups.ts';
 import { runPolicy } from '../../cell/spec/policy.ts';
 import { publicIdOf } from '../../cell/state/lineage.ts';
 import { parseRunId } from '../../cell/spec/run-id.ts';
-import { absentNodes } from '../../cell/merge/diverged-cells.ts';
+import { absentNodes } from '../../cell/rules/diverged-cells.ts';
 import { holdersOf, limitsOf } from '../../cell/state/permits.ts';
 import {
   moduleAt,

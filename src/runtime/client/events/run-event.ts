@@ -1,6 +1,6 @@
 /** Which events of the cell those are told who follow runs, and what each of them says. */
 import { moduleName } from '../../../core/cell/state/accessors.ts';
-import { titleField } from '../../../core/cell/spec/item-names.ts';
+import { titleField } from '../../../core/cell/state/item-names.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../../core/cell/state/state.ts';
 import type { CellEvent, RunPhase } from '../../../core/cell/spec/types.ts';
 import type { RunEvent } from '../../api.ts';

@@ -1,6 +1,6 @@
 /** Explanations as people and programs see them: with the run, with nodes that the leader does not know, without a leader. */
 import { moduleName } from '../../../core/cell/state/accessors.ts';
-import { titleField } from '../../../core/cell/spec/item-names.ts';
+import { titleField } from '../../../core/cell/state/item-names.ts';
 import {
   countOf,
   isRunFinal,

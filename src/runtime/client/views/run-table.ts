@@ -6,7 +6,7 @@ import {
   executionsOf,
   readyAt,
 } from '../../../core/cell/state/execution-history.ts';
-import { itemName } from '../../../core/cell/spec/item-names.ts';
+import { itemName } from '../../../core/cell/state/item-names.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../../core/cell/state/state.ts';
 import type { NodeId } from '../../../core/lib/ids.ts';
 import type { Slice } from '../../../core/lib/slice.ts';

@@ -2,10 +2,10 @@
 import type { NodeId } from '../../../core/lib/ids.ts';
 import { moduleName, runsNewestFirst, specOf } from '../../../core/cell/state/accessors.ts';
 import { isExcused, termsOf } from '../../../core/cell/state/conditions.ts';
-import { itemName, titleField } from '../../../core/cell/spec/item-names.ts';
+import { itemName, titleField } from '../../../core/cell/state/item-names.ts';
 import { drained, type Slice } from '../../../core/lib/slice.ts';
-import { hiddenIn, shownTotal } from '../../../core/cell/rules/foreach.ts';
-import { aheadOf } from '../../../core/cell/rules/groups.ts';
+import { hiddenIn, shownTotal } from '../../../core/cell/state/foreach.ts';
+import { aheadOf } from '../../../core/cell/state/groups.ts';
 import { publicIdOf } from '../../../core/cell/state/lineage.ts';
 import { modulePolicy, runPolicy } from '../../../core/cell/spec/policy.ts';
 import {

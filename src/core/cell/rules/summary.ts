@@ -1,13 +1,13 @@
 /** What is kept of a run that has ended. */
 import { jsonText, utf8Length } from '../../lib/json-text.ts';
-import { forgetResult } from '../rules/cache.ts';
+import { forgetResult } from './cache.ts';
 import { SUMMARY_TAILS_LENGTH_MAX, SUMMARY_VALUES_BYTES_MAX } from '../spec/limits.ts';
-import { editModule, editRun } from './mutate.ts';
-import { listedBytes } from '../spec/outcome.ts';
-import { keptItemNames } from '../spec/item-names.ts';
-import { keptConditions, summarySpec } from './run-record.ts';
-import { keepSource } from './stored-specs.ts';
-import { type CellState, type ModuleRecord, type RunRecord } from './state.ts';
+import { editModule, editRun } from '../state/mutate.ts';
+import { listedBytes } from './outcome.ts';
+import { keptItemNames } from '../state/item-names.ts';
+import { keptConditions, summarySpec } from '../state/run-record.ts';
+import { keepSource } from '../state/stored-specs.ts';
+import { type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
 import type { Outcome } from '../spec/types.ts';
 
 export function valuesBytes(outcome: Outcome | null): number {

@@ -1,5 +1,5 @@
 /** Brings a reported outcome within the limits, so that whatever a worker sends can be kept, hashed and sent on. */
-import { keptNames } from './file-names.ts';
+import { keptNames } from '../spec/file-names.ts';
 import { jsonProblem, jsonText, utf8Length } from '../../lib/json-text.ts';
 import { own } from '../../lib/own.ts';
 import {
@@ -8,8 +8,8 @@ import {
   filesOfFailure,
   filesProblem,
   isSoundLog,
-} from './files.ts';
-import { listedOutputs } from '../rules/foreach.ts';
+} from '../spec/files.ts';
+import { listedOutputs } from '../state/foreach.ts';
 import { specOf } from '../state/accessors.ts';
 import {
   DURATION_MS_MAX,
@@ -23,10 +23,10 @@ import {
   VALUES_PER_MODULE_BYTES_MAX,
   VALUES_PER_RUN_BYTES_MAX,
   VALUE_BYTES_MAX,
-} from './limits.ts';
+} from '../spec/limits.ts';
 import { clip } from '../state/mutate.ts';
 import type { ModuleRecord, RunRecord } from '../state/state.ts';
-import type { Beginning, EarlierExecution, ModuleError, Outcome } from './types.ts';
+import type { Beginning, EarlierExecution, ModuleError, Outcome } from '../spec/types.ts';
 
 const noValues: Outcome['values'] = {};
 

@@ -15,10 +15,10 @@ import { lowerAllMemory } from '../state/raised-memory.ts';
 import { ok, refuse, type Applied } from '../spec/reply.ts';
 import type { CellState, Pause } from '../state/state.ts';
 import type { CellEvent, Command, Reply } from '../spec/types.ts';
-import { mergeTable } from './merge.ts';
-import type { Tables } from './snapshot.ts';
-import { createRow, deleteRows, editRow, isEmpty, type Table } from './table.ts';
-import { decodeValue } from './values.ts';
+import { mergeTable } from '../tables/merge.ts';
+import type { Tables } from '../tables/snapshot.ts';
+import { createRow, deleteRows, editRow, isEmpty, type Table } from '../tables/table.ts';
+import { decodeValue } from '../tables/values.ts';
 
 type Put = Omit<Extract<Command, { type: 'put' }>, 'type' | 'now'>;
 type Delete = Omit<Extract<Command, { type: 'delete' }>, 'type' | 'now'>;

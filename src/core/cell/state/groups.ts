@@ -7,7 +7,7 @@
 import type { RunNumber } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { ownKey } from './foreach.ts';
-import type { CellState, RunRecord, Seat } from '../state/state.ts';
+import type { CellState, RunRecord, Seat } from './state.ts';
 import type { CellEvent, Concurrency } from '../spec/types.ts';
 
 /** The live runs of one group. */

@@ -10,13 +10,13 @@ import type { NodeId, RunNumber } from '../../lib/ids.ts';
 import { combinationsOfValue, MatrixProblem } from '../../lib/matrix.ts';
 import { own } from '../../lib/own.ts';
 import { notedList, parseNoted, type Noted } from '../../lib/written.ts';
-import { specOf } from '../state/accessors.ts';
+import { specOf } from './accessors.ts';
 import { namesIn } from '../spec/file-names.ts';
 import { contentText, filesOfParam } from '../spec/files.ts';
 import { DIGEST_BYTES, FOREACH_ITEMS_MAX } from '../spec/limits.ts';
 import type { Requirement } from '../spec/matching.ts';
-import { newModule, shared } from '../state/run-record.ts';
-import { isFinal, type Expansion, type ModuleRecord, type RunRecord } from '../state/state.ts';
+import { newModule, shared } from './run-record.ts';
+import { isFinal, type Expansion, type ModuleRecord, type RunRecord } from './state.ts';
 import { requiresOfItems, type ForeachSource, type ForeachSpec } from '../spec/foreach-spec.ts';
 import type { FilesRef, Json, Limit, ModuleSpec, Outcome } from '../spec/types.ts';
 

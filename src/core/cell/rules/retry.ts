@@ -1,7 +1,7 @@
 import { unitOf } from '../../lib/hash.ts';
 import { specOf } from '../state/accessors.ts';
 import type { ModuleRecord } from '../state/state.ts';
-import type { Outcome, RetrySpec } from './types.ts';
+import type { Outcome, RetrySpec } from '../spec/types.ts';
 
 /**
  * Wait before the next attempt: backoff × factor per failure so far, at most the cap, spread over [0.5, 1.5) of itself

@@ -1,17 +1,17 @@
 /** What people call the items of a `foreach`: `test[1]` is `test (linux, 3.10)`. */
 import { jsonText } from '../../lib/json-text.ts';
-import { moduleName, specOf } from '../state/accessors.ts';
-import { shortened } from './file-names.ts';
-import { isFiles, itemsAhead, namesOfFiles } from '../rules/foreach.ts';
+import { moduleName, specOf } from './accessors.ts';
+import { shortened } from '../spec/file-names.ts';
+import { isFiles, itemsAhead, namesOfFiles } from './foreach.ts';
 import {
   ITEM_NAME_LENGTH_MAX,
   LONG_LIST_NAME_LENGTH_MAX,
   SUMMARY_WORDS_LENGTH_MAX,
-} from './limits.ts';
-import { clip } from '../state/mutate.ts';
-import type { Expansion, ModuleRecord, RunRecord } from '../state/state.ts';
-import { fieldsOfItems, type ForeachSpec } from './foreach-spec.ts';
-import type { Json, ModuleSpec } from './types.ts';
+} from '../spec/limits.ts';
+import { clip } from './mutate.ts';
+import type { Expansion, ModuleRecord, RunRecord } from './state.ts';
+import { fieldsOfItems, type ForeachSpec } from '../spec/foreach-spec.ts';
+import type { Json, ModuleSpec } from '../spec/types.ts';
 
 /**
  * A value, or the values in a map as a matrix has them.

@@ -7,7 +7,7 @@ import type { Fence, NodeId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { specOf } from '../state/accessors.ts';
 import { countUnmet } from '../state/conditions.ts';
-import { appendItems, expansionOf, forgetGathered, itemsOf } from '../rules/foreach.ts';
+import { appendItems, expansionOf, forgetGathered, itemsOf } from '../state/foreach.ts';
 import {
   editModule,
   editRun,
@@ -27,7 +27,7 @@ import {
   type ModuleRecord,
   type RunRecord,
 } from '../state/state.ts';
-import { valuesBytes } from '../state/summary.ts';
+import { valuesBytes } from './summary.ts';
 import type { Outcome } from '../spec/types.ts';
 
 /** The code of a successful execution in the history of a module that has another result. */

@@ -7,7 +7,7 @@ import { outcomePlain, readOutcome } from '../spec/outcome-encoding.ts';
 import { textsOf } from '../spec/record-encoding.ts';
 import type { ForeignResult, RunRecord } from '../state/state.ts';
 import { readTable, tablePlain } from '../tables/snapshot.ts';
-import { resultKey } from './results.ts';
+import { resultKey } from '../rules/foreign-results.ts';
 
 /** @returns undefined when all of them have their defaults, as in most runs. */
 export function mergeFieldsPlain(run: RunRecord): Plain | undefined {
