@@ -5,7 +5,7 @@ import test from 'node:test';
 import { plainOf } from '../../src/core/cell/spec/record-encoding.ts';
 import { readSpec, specPlain } from '../../src/core/cell/spec/spec-encoding.ts';
 import { LEVEL } from '../../src/core/cell/spec/level.ts';
-import { summarySpec } from '../../src/core/cell/state/run-record.ts';
+import { summarySpec } from '../../src/core/cell/spec/summary-spec.ts';
 import { PlainReader, type Plain } from '../../src/core/lib/plain.ts';
 import { drained } from '../../src/core/lib/slice.ts';
 import { codecOf } from '../../src/protocol/record-codec.ts';

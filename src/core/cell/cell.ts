@@ -9,7 +9,7 @@ import { adopt } from './merge/import.ts';
 import { checkpoint } from './rules/checkpoints.ts';
 import { claimBatch, release } from './rules/claims.ts';
 import { awaitCopies } from './rules/awaiting-copies.ts';
-import { holders } from './state/copies.ts';
+import { holders } from './rules/holders.ts';
 import { decide } from './rules/decide.ts';
 import { cancelRun } from './rules/finish.ts';
 import { removeRun, retire } from './rules/retention.ts';

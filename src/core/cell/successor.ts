@@ -9,9 +9,8 @@ import { skip } from './cell.ts';
 import { leapFences } from './merge/fences.ts';
 import { forgetNames, passEvents, renameUncertain } from './state/lineage.ts';
 import { raiseLevel } from './rules/migration.ts';
-import type { Writable } from './state/mutate.ts';
 import { addAbsent } from './rules/diverged-cells.ts';
-import { isRunFinal, type CellState, type RunRecord } from './state/state.ts';
+import { isRunFinal, type CellState, type RunRecord, type Writable } from './state/state.ts';
 
 export interface Succession {
   readonly cellId: CellId;

@@ -1,5 +1,6 @@
 /** Answers which blobs the runs of a cell refer to. Nodes without a log have to ask for that. */
-import { blobRefs, type BlobRef } from '../../core/cell/spec/files.ts';
+import type { BlobRef } from '../../core/cell/spec/files.ts';
+import { blobRefs } from '../../core/cell/state/blob-refs.ts';
 import type { CellState, RunRecord } from '../../core/cell/state/state.ts';
 import type { Json } from '../../core/cell/spec/types.ts';
 import type { Cid, LogIndex, RunNumber } from '../../core/lib/ids.ts';

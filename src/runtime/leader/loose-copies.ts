@@ -9,13 +9,8 @@
  * last log of a run is as easily lost as any. It happens a few at a time, so that no heartbeat
  * waits for it.
  */
-import {
-  blobsOf,
-  blobsOfOutcome,
-  broughtFiles,
-  logRefs,
-  type BlobRef,
-} from '../../core/cell/spec/files.ts';
+import { blobsOf, blobsOfOutcome, broughtFiles, type BlobRef } from '../../core/cell/spec/files.ts';
+import { logRefs } from '../../core/cell/state/blob-refs.ts';
 import {
   isFinal,
   moduleAt,

@@ -3,7 +3,7 @@
  * any more its last executions live on for as long as an unanswered node goes on; that time counts from when this leader saw it.
  */
 import { isSilent } from '../../core/cell/rules/diverged-cells.ts';
-import type { Rival } from '../../core/cell/state/lineage.ts';
+import type { Rival } from '../../core/cell/state/lineage-state.ts';
 import type { CellId, NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import type { NodeContext } from '../context.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { checkpointFor } from '../../../src/core/cell/rules/checkpoints.ts';
-import { blobRefs } from '../../../src/core/cell/spec/files.ts';
+import { blobRefs } from '../../../src/core/cell/state/blob-refs.ts';
 import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
 import { specProblem } from '../../../src/core/cell/spec/run-spec.ts';
 import { fromSections, stateHash, toSections } from '../../../src/core/cell/snapshot/snapshot.ts';

@@ -1,7 +1,8 @@
 /** Files in the log: what is declared, what is reported, and what becomes of both. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { blobRefs, submittedFiles } from '../../../src/core/cell/spec/files.ts';
+import { submittedFiles } from '../../../src/core/cell/spec/files.ts';
+import { blobRefs } from '../../../src/core/cell/state/blob-refs.ts';
 import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
 import { specProblem } from '../../../src/core/cell/spec/run-spec.ts';
 import { fromSections, stateHash, toSections } from '../../../src/core/cell/snapshot/snapshot.ts';

@@ -1,7 +1,7 @@
 /** Plays a random log on the reducer and on the slow model, and compares them after every command. */
 import { strict as assert } from 'node:assert';
 import { apply } from '../../../src/core/cell/cell.ts';
-import { isOwnKey } from '../../../src/core/cell/state/foreach.ts';
+import { isOwnKey } from '../../../src/core/cell/spec/policy.ts';
 import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
 import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import {

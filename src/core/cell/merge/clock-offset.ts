@@ -1,6 +1,5 @@
 /** Times of a run that comes from another cell, whose leader has another clock. */
-import type { Writable } from '../state/mutate.ts';
-import type { ModuleRecord, RunRecord } from '../state/state.ts';
+import type { ModuleRecord, RunRecord, Writable } from '../state/state.ts';
 
 /** Less is what a parcel takes on its way, or clocks that people would call right. */
 const CLOCKS_DIFFER_MS = 60_000;

@@ -19,15 +19,13 @@ import {
   passEvents,
   readRival,
   rivalPlain,
-  type Home,
-  type Rival,
 } from '../state/lineage.ts';
+import type { Home, Rival } from '../state/lineage-state.ts';
 import { TABLES_LEVEL } from '../spec/level.ts';
 import { ITEMS_PER_ENTRY_MAX, REQUEST_KEYS_MAX } from '../spec/limits.ts';
 import { endNow, importLegacyRun, mergeLegacyRun } from './legacy-runs.ts';
 import { importRun, mergeRun } from './runs.ts';
 import { migratedTables, migrateRun } from '../rules/migration.ts';
-import type { Writable } from '../state/mutate.ts';
 import { queuePause } from '../rules/pause.ts';
 import { ok, refuse, type Applied } from '../spec/reply.ts';
 import {
@@ -38,7 +36,14 @@ import {
 } from '../state/requests.ts';
 import { readForeignRun, readPause } from '../snapshot/restore.ts';
 import { absentNodes, addAbsent, setRival } from '../rules/diverged-cells.ts';
-import { isFinal, isRunFinal, type CellState, type Pause, type RunRecord } from '../state/state.ts';
+import {
+  isFinal,
+  isRunFinal,
+  type CellState,
+  type Pause,
+  type RunRecord,
+  type Writable,
+} from '../state/state.ts';
 import {
   isForgottenTwin,
   isPreferred,

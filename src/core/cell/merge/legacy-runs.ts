@@ -5,7 +5,8 @@
 import { cancelledFor } from '../state/accessors.ts';
 import { raiseFences } from './fences.ts';
 import { cancelRun, maybeEndRun } from '../rules/finish.ts';
-import { setHomes, type Home } from '../state/lineage.ts';
+import { setHomes } from '../state/lineage.ts';
+import type { Home } from '../state/lineage-state.ts';
 import { runPause } from '../rules/pause.ts';
 import { answeredRun, rememberRunOf } from '../state/requests.ts';
 import { insertRun } from '../snapshot/restore.ts';

@@ -5,7 +5,7 @@
  */
 import type { CellId, NodeId } from '../../lib/ids.ts';
 import { NAME_LENGTH_MAX, REASON_LENGTH_MAX } from '../spec/limits.ts';
-import type { Rival } from '../state/lineage.ts';
+import type { Rival } from '../state/lineage-state.ts';
 import { clip } from '../state/mutate.ts';
 import { ok, refuse, type Applied } from '../spec/reply.ts';
 import type { CellState } from '../state/state.ts';

@@ -4,7 +4,8 @@
  */
 import { mutant } from '../../lib/mutants.ts';
 import { cancelledFor } from '../state/accessors.ts';
-import { homesOf, isSameHome, type Home } from '../state/lineage.ts';
+import { homesOf, isSameHome } from '../state/lineage.ts';
+import type { Home } from '../state/lineage-state.ts';
 import { forgetKeys, requestEntry, type ForeignRequest } from '../state/requests.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
 

@@ -39,11 +39,12 @@ import {
   type Flow,
   type ModuleRecord,
   type RunRecord,
+  type Waves,
 } from '../state/state.ts';
 import { summarise } from './summary.ts';
 import { deleteRows } from '../tables/table.ts';
 import type { CellEvent, ModulePhase, Outcome, RunPhase } from '../spec/types.ts';
-import { nextWave, restPhase, type Waves } from '../state/waves.ts';
+import { nextWave, restPhase } from '../state/waves.ts';
 
 export function moduleEvent(state: CellState, module: ModuleRecord): CellEvent {
   return {

@@ -16,7 +16,6 @@ import {
   keepPast,
   setOutcome,
   setPhase,
-  type Writable,
 } from '../state/mutate.ts';
 import { executionsOf, pastIncluding } from '../state/execution-history.ts';
 import {
@@ -26,6 +25,7 @@ import {
   type ForeignResult,
   type ModuleRecord,
   type RunRecord,
+  type Writable,
 } from '../state/state.ts';
 import { valuesBytes } from './summary.ts';
 import type { Outcome } from '../spec/types.ts';

@@ -5,8 +5,14 @@
 import { PAUSE_KEY } from '../../../records/tables.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import { TABLES_LEVEL } from '../spec/level.ts';
-import { editRun, type Writable } from '../state/mutate.ts';
-import { isRunFinal, type CellState, type Pause, type RunRecord } from '../state/state.ts';
+import { editRun } from '../state/mutate.ts';
+import {
+  isRunFinal,
+  type CellState,
+  type Pause,
+  type RunRecord,
+  type Writable,
+} from '../state/state.ts';
 import { mergeTables } from './table-rows.ts';
 import { emptyTables, type Tables } from '../tables/snapshot.ts';
 import { emptyTable, newRow, type Table } from '../tables/table.ts';

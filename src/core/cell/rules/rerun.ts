@@ -6,7 +6,6 @@ import { specOf } from '../state/accessors.ts';
 import { SUCCESS } from '../state/conditions.ts';
 import { TABLES_LEVEL } from '../spec/level.ts';
 import { isOutdated } from './foreign-results.ts';
-import type { Writable } from '../state/mutate.ts';
 import { valuesBytes } from './summary.ts';
 import { appendItems, countItems } from '../state/foreach.ts';
 import { orderInSlices } from '../spec/needs.ts';
@@ -21,6 +20,7 @@ import {
   type CellState,
   type ModuleRecord,
   type RunRecord,
+  type Writable,
 } from '../state/state.ts';
 import type { Command, ModulePhase, ModuleSpec } from '../spec/types.ts';
 import { nextWave, restPhase } from '../state/waves.ts';

@@ -7,7 +7,7 @@ import {
   FINISHED_MODULES_MAX,
   FINISHED_RUNS_MAX,
 } from '../spec/limits.ts';
-import { madeBlobRefs } from '../spec/files.ts';
+import { madeBlobRefs } from '../state/blob-refs.ts';
 import { ok, refuse, type Applied } from '../spec/reply.ts';
 import { forgetHome } from '../state/lineage.ts';
 import { rememberIfTwin } from './duplicate-runs.ts';

@@ -5,7 +5,7 @@ import { SUMMARY_TAILS_LENGTH_MAX, SUMMARY_VALUES_BYTES_MAX } from '../spec/limi
 import { editModule, editRun } from '../state/mutate.ts';
 import { listedBytes } from './outcome.ts';
 import { keptItemNames } from '../state/item-names.ts';
-import { keptConditions, summarySpec } from '../state/run-record.ts';
+import { keptConditions, summarySpec } from '../spec/summary-spec.ts';
 import { keepSource } from '../state/stored-specs.ts';
 import { type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
 import type { Outcome } from '../spec/types.ts';

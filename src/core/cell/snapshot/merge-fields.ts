@@ -2,10 +2,9 @@
 import type { NodeId, RunId } from '../../lib/ids.ts';
 import { damaged, PlainReader, type Plain } from '../../lib/plain.ts';
 import { FOREACH_ITEMS_MAX } from '../spec/limits.ts';
-import type { Writable } from '../state/mutate.ts';
 import { outcomePlain, readOutcome } from '../spec/outcome-encoding.ts';
 import { textsOf } from '../spec/record-encoding.ts';
-import type { ForeignResult, RunRecord } from '../state/state.ts';
+import type { ForeignResult, RunRecord, Writable } from '../state/state.ts';
 import { readTable, tablePlain } from '../tables/snapshot.ts';
 import { resultKey } from '../rules/foreign-results.ts';
 

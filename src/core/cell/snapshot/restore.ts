@@ -21,7 +21,8 @@ import { mutant } from '../../lib/mutants.ts';
 import { PlainReader, damaged, type Plain } from '../../lib/plain.ts';
 import { valuesBytes } from '../rules/summary.ts';
 import { isHedgeable } from '../rules/hedges.ts';
-import { fenceAt, homeOf, publicIdOf, readKin, type Home } from '../state/lineage.ts';
+import { fenceAt, homeOf, publicIdOf, readKin } from '../state/lineage.ts';
+import type { Home } from '../state/lineage-state.ts';
 import { LEVEL, TABLES_LEVEL } from '../spec/level.ts';
 import {
   FOREACH_ITEMS_MAX,
@@ -29,7 +30,7 @@ import {
   SNAPSHOT_FORMAT_MIN,
   UNDER_ALL,
 } from '../spec/limits.ts';
-import { tailsOf, type Writable } from '../state/mutate.ts';
+import { tailsOf } from '../state/mutate.ts';
 import { readMergeFields } from './merge-fields.ts';
 import { readBeginning, readMemory, readOutcome } from '../spec/outcome-encoding.ts';
 import { requestEntry } from '../state/requests.ts';
@@ -59,11 +60,13 @@ import {
   type PastExecution,
   type Pause,
   type RunRecord,
+  type Waves,
+  type Writable,
 } from '../state/state.ts';
 import { readTables } from '../tables/snapshot.ts';
 import type { Capabilities, EarlierExecution, ModulePhase } from '../spec/types.ts';
 import { readWrites } from '../state/writes.ts';
-import { nextWave, restPhase, type Waves } from '../state/waves.ts';
+import { nextWave, restPhase } from '../state/waves.ts';
 
 /**
  * @param header as made by `toSections`.

@@ -27,7 +27,7 @@ import {
   NAME_LENGTH_MAX,
   ROW_VALUE_LENGTH_MAX,
 } from './limits.ts';
-import type { FilesRef, Outcome, RunSpec } from './types.ts';
+import type { FilesRef, Outcome, RunSpec } from './run-types.ts';
 
 /** Characters of a reason that somebody gave; the cell keeps fewer. */
 const REASON_LENGTH_MAX = 4096;

@@ -9,8 +9,7 @@ import {
   readLogRef,
   readOutcomeFiles,
 } from './files.ts';
-import type { MemoryTaken } from '../state/state.ts';
-import type { Beginning, Outcome } from './types.ts';
+import type { Beginning, Outcome, MemoryTaken } from './types.ts';
 
 export function memoryPlain({ memoryUsed, memoryAsked = 0 }: MemoryTaken): Plain[] {
   return memoryUsed === undefined ? [] : [memoryUsed, memoryAsked];

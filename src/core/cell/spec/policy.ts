@@ -29,3 +29,14 @@ export function graceMsOf({ graceMs = GRACE_MS }: ModuleSpec): number {
 export function isExclusive(spec: ModuleSpec): boolean {
   return spec.effectful || modulePolicy(spec).limits.length > 0;
 }
+
+/** Keys that no `limit` of a specification can have. */
+const OWN_KEY = '\0';
+
+export function ownKey(name: string): string {
+  return `${OWN_KEY}${name}`;
+}
+
+export function isOwnKey(key: string): boolean {
+  return key.startsWith(OWN_KEY);
+}

@@ -13,7 +13,7 @@ import {
 } from '../../../records/shape.ts';
 import { CLAIMS_PER_BATCH_MAX, type RunId } from '../../lib/ids.ts';
 import { ITEMS_PER_ENTRY_MAX, NAME_LENGTH_MAX } from './limits.ts';
-import type { CellEvent } from './types.ts';
+import type { CellEvent } from './events.ts';
 
 /** Characters of the message of an error that another node is told. */
 const MESSAGE_LENGTH_MAX = 4096;

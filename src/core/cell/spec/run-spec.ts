@@ -5,7 +5,7 @@
 import type { ErrorCode } from '../../../errors.ts';
 import { bundleBlob, inputsProblem } from './files.ts';
 import { foreachProblem, itemNameProblem } from './foreach-spec.ts';
-import { isOwnKey } from '../state/foreach.ts';
+import { isOwnKey } from './policy.ts';
 import { jsonProblem, jsonText } from '../../lib/json-text.ts';
 import { drained, type Slice } from '../../lib/slice.ts';
 import { moduleTemplate } from '../../../records/module.ts';

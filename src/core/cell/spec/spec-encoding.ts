@@ -4,7 +4,7 @@ import type { Slice } from '../../lib/slice.ts';
 import { moduleSummary, moduleTemplate } from '../../../records/module.ts';
 import { runRest } from '../../../records/run.ts';
 import { plainOf, readRecord, recordText } from './record-encoding.ts';
-import { summaryModule } from '../state/run-record.ts';
+import { summaryModule } from './summary-spec.ts';
 import type { ModuleSpec, RunSpec } from './types.ts';
 
 const template = plainOf(moduleTemplate, 'module spec');

@@ -6,20 +6,10 @@ import type { NodeId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { specOf } from './accessors.ts';
 import { filesOf } from '../spec/files.ts';
-import { maybeEndRun } from '../rules/finish.ts';
-import { HOLDERS_MAX, ITEMS_PER_ENTRY_MAX, NAME_LENGTH_MAX, UNABLE_MAX } from '../spec/limits.ts';
-import { editModule, editRun } from './mutate.ts';
-import { ok, refuse, type Applied } from '../spec/reply.ts';
-import { isFinal, isRunFinal, moduleAt, type CellState, type ModuleRecord } from './state.ts';
-import type {
-  CellEvent,
-  Command,
-  HolderItem,
-  LostItem,
-  ModuleSpec,
-  ResultItem,
-  RunSpec,
-} from '../spec/types.ts';
+import { HOLDERS_MAX, NAME_LENGTH_MAX, UNABLE_MAX } from '../spec/limits.ts';
+import { editModule } from './mutate.ts';
+import { isFinal, isRunFinal, type CellState, type ModuleRecord } from './state.ts';
+import type { LostItem, ModuleSpec, ResultItem, RunSpec } from '../spec/types.ts';
 
 /** Copies that there shall be of what a run gives, and of what cannot be made a second time. */
 const SAFE_COPIES = 2;
@@ -102,57 +92,6 @@ export function keepHolders(
     (node) => node !== '' && node.length <= NAME_LENGTH_MAX && node.isWellFormed(),
   );
   editModule(state, module).holders = fit.slice(0, HOLDERS_MAX);
-}
-
-export function holders(
-  state: CellState,
-  { items }: Extract<Command, { type: 'holders' }>,
-): Applied {
-  if (items.length > ITEMS_PER_ENTRY_MAX)
-    return {
-      reply: refuse('LIMIT_EXCEEDED', `more than ${ITEMS_PER_ENTRY_MAX} holders in one entry`),
-      events: [],
-    };
-  const events: CellEvent[] = [];
-  for (const item of items) {
-    const module = moduleAt(state, item.run, item.module);
-    if (
-      module?.outcome?.files === undefined ||
-      module.phase !== 'succeeded' ||
-      module.generation !== item.generation
-    )
-      continue;
-    changeHolder(state, module, item);
-    if (item.on) confirm(state, module, events);
-  }
-  return { reply: ok, events };
-}
-
-/**
- * Somebody has the files of an earlier result that this module took over: that is all that its run may have waited
- * for.
- */
-function confirm(state: CellState, { run, index }: ModuleRecord, events: CellEvent[]): void {
-  if (!run.unconfirmed.has(index)) return;
-  editRun(state, run).unconfirmed.delete(index);
-  maybeEndRun(state, run, events);
-}
-
-/** A new one takes the place of the oldest that is not there, when there are too many. */
-function changeHolder(state: CellState, module: ModuleRecord, { node, on }: HolderItem): void {
-  const { holders: before } = module;
-  if (before.includes(node) === on) return;
-  if (!on)
-    return keepHolders(
-      state,
-      module,
-      before.filter((holder) => holder !== node),
-    );
-  const away =
-    before.length < HOLDERS_MAX
-      ? undefined
-      : before.find((holder) => !state.sessionOfNode.has(holder));
-  keepHolders(state, module, [...before.filter((holder) => holder !== away), node]);
 }
 
 /** Whether somebody takes an output of this module and has not ended, or, if `idle`, has not begun either. */

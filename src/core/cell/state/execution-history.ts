@@ -4,8 +4,8 @@
  */
 import type { Fence } from '../../lib/ids.ts';
 import { ERROR_CODE_LENGTH_MAX, PAST_EXECUTIONS_MAX } from '../spec/limits.ts';
-import type { CellState, ExecutionEnd, MemoryTaken, ModuleRecord, PastExecution } from './state.ts';
-import type { Outcome } from '../spec/types.ts';
+import type { CellState, ExecutionEnd, ModuleRecord, PastExecution } from './state.ts';
+import type { Outcome, MemoryTaken } from '../spec/types.ts';
 
 const TIMES_LEVEL = 2;
 

@@ -19,6 +19,7 @@ import { newModule, shared } from './run-record.ts';
 import { isFinal, type Expansion, type ModuleRecord, type RunRecord } from './state.ts';
 import { requiresOfItems, type ForeachSource, type ForeachSpec } from '../spec/foreach-spec.ts';
 import type { FilesRef, Json, Limit, ModuleSpec, Outcome } from '../spec/types.ts';
+import { ownKey } from '../spec/policy.ts';
 
 /** What one item is: a value, or the file at this position of an output. */
 export type ItemSource =
@@ -443,17 +444,6 @@ function newExpansion(run: RunRecord, template: number, count: number): Expansio
   const limits =
     parallelMax === 0 ? [] : [{ key: parallelKey(run.number, template), max: parallelMax }];
   return { template, first: run.modules.length, count, open: count, claimed: 0, failed: 0, limits };
-}
-
-/** Keys that no `limit` of a specification can have. */
-const OWN_KEY = '\0';
-
-export function ownKey(name: string): string {
-  return `${OWN_KEY}${name}`;
-}
-
-export function isOwnKey(key: string): boolean {
-  return key.startsWith(OWN_KEY);
 }
 
 function parallelKey(run: RunNumber, template: number): string {

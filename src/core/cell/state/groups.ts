@@ -6,17 +6,9 @@
  */
 import type { RunNumber } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { ownKey } from './foreach.ts';
-import type { CellState, RunRecord, Seat } from './state.ts';
+import { ownKey } from '../spec/policy.ts';
+import type { CellState, RunRecord, Seat, Group } from './state.ts';
 import type { CellEvent, Concurrency } from '../spec/types.ts';
-
-/** The live runs of one group. */
-export interface Group {
-  /** What executions hold that were told to stop. */
-  readonly key: string;
-  /** In the order in which they came. */
-  readonly runs: Set<RunRecord>;
-}
 
 /** What a run of a group waits for. */
 export interface Ahead {

@@ -24,10 +24,9 @@ import {
   type ModuleRecord,
   type RunRecord,
   type SessionRecord,
+  type Writable,
 } from './state.ts';
 import type { EarlierExecution, ModulePhase, Outcome } from '../spec/types.ts';
-
-export type Writable<T> = { -readonly [K in keyof T]: T[K] };
 
 export function editRun(state: CellState, run: RunRecord): Writable<RunRecord> {
   const writable = run as Writable<RunRecord>;

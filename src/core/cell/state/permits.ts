@@ -5,12 +5,12 @@
  */
 import { assert } from '../../lib/assert.ts';
 import { specOf } from './accessors.ts';
-import { isOwnKey, parallelLimits } from './foreach.ts';
+import { parallelLimits } from './foreach.ts';
 import { tellTurn } from './groups.ts';
 import type { Fence, SessionId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { ENDING_CLAIMS_MAX } from '../spec/limits.ts';
-import { modulePolicy } from '../spec/policy.ts';
+import { modulePolicy, isOwnKey } from '../spec/policy.ts';
 import { ABROAD_KEY, hasRivals } from './remote-executions.ts';
 import type { CellState, EndingClaim, ModuleRecord, Seat } from './state.ts';
 import type { CellEvent, Limit, RunningClaim } from '../spec/types.ts';

@@ -1,8 +1,13 @@
 /** More memory for a module that had too little (`retry: { memory: x2 }`). */
 import { specOf } from './accessors.ts';
 import { fits, requirementOf } from '../spec/matching.ts';
-import type { Writable } from './mutate.ts';
-import { isRunFinal, type CellState, type ModuleRecord, type RunRecord } from './state.ts';
+import {
+  isRunFinal,
+  type CellState,
+  type ModuleRecord,
+  type RunRecord,
+  type Writable,
+} from './state.ts';
 
 /**
  * What its next attempt is to ask for, after the system has killed it for want of memory: no more than the largest node has

@@ -22,7 +22,8 @@ import {
   UNFINISHED_BYTES_MAX,
   UNFINISHED_SUBMITS_MAX,
 } from '../spec/limits.ts';
-import { forgetHome, numberOf, publicIdOf, type Home } from './lineage.ts';
+import { forgetHome, numberOf, publicIdOf } from './lineage.ts';
+import type { Home } from './lineage-state.ts';
 import { refuse } from '../spec/reply.ts';
 import { runIdOf } from '../spec/run-id.ts';
 import { isRunFinal, type CellState, type RequestEntry, type RunRecord } from './state.ts';

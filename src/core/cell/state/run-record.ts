@@ -1,16 +1,11 @@
 /** Making a run record from a spec: at Submit and when a snapshot is restored. */
 import type { LogIndex, NodeId, RunNumber } from '../../lib/ids.ts';
-import { jsonText } from '../../lib/json-text.ts';
 import { drained, type Slice } from '../../lib/slice.ts';
 import { newFlow } from './conditions.ts';
-import { bundleBlobs } from '../spec/files.ts';
-import { requirementOf, anyRequires, type Requirement } from '../spec/matching.ts';
-import { restOf } from '../../../records/run.ts';
-import { wordsOf, type ModuleSummary, type ModuleWords } from '../../../records/module.ts';
-import { SUMMARY_WORDS_LENGTH_MAX } from '../spec/limits.ts';
+import { requirementOf, type Requirement } from '../spec/matching.ts';
 import { childrenOf, type Children } from '../spec/needs.ts';
 import { runIdOf, shortIdOf } from '../spec/run-id.ts';
-import type { Home } from './lineage.ts';
+import type { Home } from './lineage-state.ts';
 import {
   modulePhases,
   phaseOrdinal,
@@ -19,13 +14,7 @@ import {
   type PastExecution,
   type RunRecord,
 } from './state.ts';
-import type {
-  EarlierExecution,
-  ModuleAction,
-  ModuleSpec,
-  RetrySpec,
-  RunSpec,
-} from '../spec/types.ts';
+import type { EarlierExecution, ModuleSpec, RunSpec } from '../spec/types.ts';
 import { newWavesInSlices } from './waves.ts';
 
 /** Steps (`Slice`) for the record of a module. */
@@ -190,80 +179,5 @@ export function newModule(
     reusedFrom: 0,
     inputsHash: '',
     valuesDigest: null,
-  };
-}
-
-const noRetry: RetrySpec = { attempts: 1, backoffMs: 0, factor: 1, jitter: false, capMs: 0 };
-
-const noEnv = {};
-const noWords: ModuleWords = {};
-const noAction: ModuleAction = { type: 'run', command: '' };
-
-/** @param words what people said of it, as far as that is kept. */
-export function summaryModule(
-  name: string,
-  needs: readonly number[],
-  words: ModuleSummary = noWords,
-): ModuleSpec {
-  return {
-    name,
-    needs,
-    action: noAction,
-    env: noEnv,
-    requires: anyRequires,
-    timeoutMs: 0,
-    retry: noRetry,
-    effectful: false,
-    durationMs: 0,
-    ...words,
-  };
-}
-
-/** A run that has more to say keeps none of it. */
-function keptWords(modules: readonly ModuleSpec[]): (module: ModuleSpec) => ModuleWords {
-  const said = modules.map(wordsOf).filter((words) => Object.keys(words).length > 0);
-  const length = said.reduce((sum, words) => sum + jsonText(words).length, 0);
-  return length === 0 || length > SUMMARY_WORDS_LENGTH_MAX ? () => noWords : wordsOf;
-}
-
-/** Whoever looks at a finished run is told which modules had an `if`, and which could fail. Of much text it keeps none. */
-export function keptConditions({ modules }: RunSpec): (position: number) => ModuleSummary {
-  const length = modules.reduce(
-    (sum, { condition }) => sum + (condition?.text.length ?? 0) + (condition?.written?.length ?? 0),
-    0,
-  );
-  return (position) => {
-    const { condition, continueOnError, excusedItems } = modules[position]!;
-    if ((condition ?? continueOnError ?? excusedItems) === undefined) return noWords;
-    return {
-      ...(condition === undefined || length > SUMMARY_WORDS_LENGTH_MAX ? {} : { condition }),
-      ...(continueOnError === true ? { continueOnError } : {}),
-      ...(excusedItems === undefined ? {} : { excusedItems }),
-    };
-  };
-}
-
-/** What a finished run keeps of its spec: names, needs, what people said of modules, parameters, all of `runRest`, and which blobs it came with. */
-export function summarySpec(
-  spec: RunSpec,
-  itemNames: (position: number) => ModuleSummary = () => noWords,
-  conditions: (position: number) => ModuleSummary = () => noWords,
-): RunSpec {
-  const words = keptWords(spec.modules);
-  const modules = spec.modules.map((module, position) =>
-    summaryModule(module.name, module.needs, {
-      ...words(module),
-      ...itemNames(position),
-      ...conditions(position),
-    }),
-  );
-  const { name, params, bundles } = spec;
-  return {
-    name,
-    params,
-    env: noEnv,
-    bundles: Object.fromEntries(bundleBlobs(bundles)),
-    modules,
-    ...restOf(spec),
   };
 }

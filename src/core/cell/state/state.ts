@@ -17,10 +17,9 @@ import type {
 import type { Mutants } from '../../lib/mutants.ts';
 import type { Plain } from '../../lib/plain.ts';
 import type { Slice } from '../../lib/slice.ts';
-import type { Group } from './groups.ts';
 import { NOW_MAX_MS } from '../spec/limits.ts';
 import type { Requirement } from '../spec/matching.ts';
-import { noKin, type Home, type Kin } from './lineage.ts';
+import { noKin, type Home, type Kin } from './lineage-state.ts';
 import type { CellMutant } from '../spec/mutants.ts';
 import { emptyTables, type Tables } from '../tables/snapshot.ts';
 import type {
@@ -34,10 +33,10 @@ import type {
   RunPhase,
   RunSpec,
   Limit,
+  MemoryTaken,
 } from '../spec/types.ts';
 import type { Table } from '../tables/table.ts';
-import type { Writes } from './writes.ts';
-import type { Waves } from './waves.ts';
+import type { Reply } from '../spec/reply.ts';
 
 /** What the reducer needs from the layer of codecs: pure functions, the same on every node. */
 export interface CellHooks {
@@ -87,9 +86,6 @@ export interface HedgeClaim {
 
 /** How an execution ended. `returned`: its node handed it back. `stopped`: it was told to stop, since another one won. */
 export type ExecutionEnd = 'succeeded' | 'failed' | 'lost' | 'returned' | 'stopped';
-
-/** Both in bytes, or neither. */
-export type MemoryTaken = Pick<Outcome, 'memoryUsed' | 'memoryAsked'>;
 
 /** When an execution was under way that is over, while its module was not. */
 export interface PastExecution extends MemoryTaken {
@@ -595,3 +591,29 @@ export function createCell(hooks: CellHooks): CellState {
     runHashes: new WeakMap(),
   };
 }
+
+/** The live runs of one group. */
+export interface Group {
+  /** What executions hold that were told to stop. */
+  readonly key: string;
+  /** In the order in which they came. */
+  readonly runs: Set<RunRecord>;
+}
+
+/** Derived from the specification and the phases of the modules. */
+export interface Waves {
+  /** Wave of each module, from 0. */
+  readonly of: Int32Array;
+  /** Modules of wave w, in file order: `list[start[w]]` to before `list[start[w + 1]]`. */
+  readonly start: Int32Array;
+  readonly list: Int32Array;
+  /** Modules per wave that are not final. */
+  readonly open: Int32Array;
+  /** The first wave that has open modules: those of later ones wait. The number of waves when there is none. */
+  current: number;
+}
+
+/** Replies by write id, oldest first. */
+export type Writes = Map<string, Reply>;
+
+export type Writable<T> = { -readonly [K in keyof T]: T[K] };

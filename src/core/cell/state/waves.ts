@@ -7,21 +7,8 @@ import { drained, type Slice } from '../../lib/slice.ts';
 import { openNeeds } from './accessors.ts';
 import { isUnanswered, judge } from './conditions.ts';
 import { orderInSlices, type Children } from '../spec/needs.ts';
-import type { ModuleRecord } from './state.ts';
+import type { ModuleRecord, Waves } from './state.ts';
 import type { ModuleSpec } from '../spec/types.ts';
-
-/** Derived from the specification and the phases of the modules. */
-export interface Waves {
-  /** Wave of each module, from 0. */
-  readonly of: Int32Array;
-  /** Modules of wave w, in file order: `list[start[w]]` to before `list[start[w + 1]]`. */
-  readonly start: Int32Array;
-  readonly list: Int32Array;
-  /** Modules per wave that are not final. */
-  readonly open: Int32Array;
-  /** The first wave that has open modules: those of later ones wait. The number of waves when there is none. */
-  current: number;
-}
 
 /** Wave of each module: 0 for those without needs, else 1 + the highest of its needs. */
 export function waveOfEach(modules: readonly Pick<ModuleSpec, 'needs'>[]): Int32Array {

@@ -9,11 +9,8 @@ import { TABLES_LEVEL } from '../spec/level.ts';
 import { WRITES_MAX } from '../spec/limits.ts';
 import { plainOf } from '../spec/record-encoding.ts';
 import { replyShape, type Applied, type Reply } from '../spec/reply.ts';
-import type { CellState } from './state.ts';
+import type { CellState, Writes } from './state.ts';
 import type { Command } from '../spec/types.ts';
-
-/** Replies by write id, oldest first. */
-export type Writes = Map<string, Reply>;
 
 const replyPlain = plainOf(replyShape, 'reply');
 

@@ -10,9 +10,9 @@ import {
 import { liveClaims, moduleName, specOf } from '../../cell/state/accessors.ts';
 import { conditionText, isMet } from '../../cell/state/conditions.ts';
 import { isNotMadeAgain } from '../../cell/state/copies.ts';
-import { isOwnKey, itemsText } from '../../cell/state/foreach.ts';
+import { itemsText } from '../../cell/state/foreach.ts';
 import { aheadOf } from '../../cell/state/groups.ts';
-import { runPolicy } from '../../cell/spec/policy.ts';
+import { runPolicy, isOwnKey } from '../../cell/spec/policy.ts';
 import { publicIdOf } from '../../cell/state/lineage.ts';
 import { parseRunId } from '../../cell/spec/run-id.ts';
 import { absentNodes } from '../../cell/rules/diverged-cells.ts';

@@ -2,9 +2,8 @@
 import { hasOwnPriorities, priorityOf } from '../../../core/plan/explain/ahead.ts';
 import { groupReason, holderText } from '../../../core/plan/explain/reasons.ts';
 import { moduleName, specOf } from '../../../core/cell/state/accessors.ts';
-import { isOwnKey } from '../../../core/cell/state/foreach.ts';
 import { titleField } from '../../../core/cell/state/item-names.ts';
-import { runPolicy } from '../../../core/cell/spec/policy.ts';
+import { runPolicy, isOwnKey } from '../../../core/cell/spec/policy.ts';
 import { holdersOf, limitsOf } from '../../../core/cell/state/permits.ts';
 import { MILLI, totalMilliCpu } from '../../../core/cell/spec/matching.ts';
 import {

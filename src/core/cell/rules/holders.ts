@@ -1,0 +1,59 @@
+/** The `holders` command, which records the nodes that gained or lost a copy of a module's files. */
+import { maybeEndRun } from './finish.ts';
+import { HOLDERS_MAX, ITEMS_PER_ENTRY_MAX } from '../spec/limits.ts';
+import { ok, refuse, type Applied } from '../spec/reply.ts';
+import type { CellEvent, Command, HolderItem } from '../spec/types.ts';
+import { keepHolders } from '../state/copies.ts';
+import { editRun } from '../state/mutate.ts';
+import { moduleAt, type CellState, type ModuleRecord } from '../state/state.ts';
+
+export function holders(
+  state: CellState,
+  { items }: Extract<Command, { type: 'holders' }>,
+): Applied {
+  if (items.length > ITEMS_PER_ENTRY_MAX)
+    return {
+      reply: refuse('LIMIT_EXCEEDED', `more than ${ITEMS_PER_ENTRY_MAX} holders in one entry`),
+      events: [],
+    };
+  const events: CellEvent[] = [];
+  for (const item of items) {
+    const module = moduleAt(state, item.run, item.module);
+    if (
+      module?.outcome?.files === undefined ||
+      module.phase !== 'succeeded' ||
+      module.generation !== item.generation
+    )
+      continue;
+    changeHolder(state, module, item);
+    if (item.on) confirm(state, module, events);
+  }
+  return { reply: ok, events };
+}
+
+/**
+ * Somebody has the files of an earlier result that this module took over: that is all that its run may have waited
+ * for.
+ */
+function confirm(state: CellState, { run, index }: ModuleRecord, events: CellEvent[]): void {
+  if (!run.unconfirmed.has(index)) return;
+  editRun(state, run).unconfirmed.delete(index);
+  maybeEndRun(state, run, events);
+}
+
+/** A new one takes the place of the oldest that is not there, when there are too many. */
+function changeHolder(state: CellState, module: ModuleRecord, { node, on }: HolderItem): void {
+  const { holders: before } = module;
+  if (before.includes(node) === on) return;
+  if (!on)
+    return keepHolders(
+      state,
+      module,
+      before.filter((holder) => holder !== node),
+    );
+  const away =
+    before.length < HOLDERS_MAX
+      ? undefined
+      : before.find((holder) => !state.sessionOfNode.has(holder));
+  keepHolders(state, module, [...before.filter((holder) => holder !== away), node]);
+}
