@@ -1,4 +1,7 @@
-/** What to do about an error, in one sentence; shown by the CLI below the message and sent by HTTP as `hint`. */
+/**
+ * The suggested next step for each error code. The CLI prints it below the message, and the HTTP
+ * API sends it as `hint`.
+ */
 import type { ErrorCode } from './errors.ts';
 
 const hints: { readonly [code in ErrorCode]?: string } = {

@@ -1,6 +1,7 @@
 /**
- * Every operating error that Skein reports. A code is never reused for another meaning; docs/reference/errors.md lists
- * each one and a test compares the two both ways. Bugs are not in this list: they are `assert`s and end the process.
+ * All operating errors that Skein reports. A code is never reused with another meaning.
+ * docs/reference/errors.md is generated from this table. Bugs are not listed here: they fail an
+ * `assert` and end the process.
  */
 export const errorCodes = {
   // Pipeline files, parameters, options
@@ -47,7 +48,7 @@ export const errorCodes = {
   // Wire
   FRAME_INVALID: 'A frame from a peer could not be decoded.',
   FRAME_TOO_LARGE: 'A frame from a peer is over the size limit.',
-  // Modules (kept with the result)
+  // Modules (stored with the result)
   MODULE_EXIT: 'The command ended with an exit code that is not 0.',
   MODULE_SIGNAL: 'The command was ended by a signal.',
   MODULE_MEMORY:
@@ -77,7 +78,7 @@ export const errorCodes = {
 
 export type ErrorCode = keyof typeof errorCodes;
 
-/** An operating error with a code that programs can act on and data that people can read. */
+/** An operating error, with a code for programs and a message and details for people. */
 export class SkeinError extends Error {
   readonly code: ErrorCode;
   readonly data: Readonly<Record<string, unknown>>;

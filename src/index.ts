@@ -1,4 +1,4 @@
-/** The library: what programs, pipeline files and module functions import from `skein`. */
+/** The public API that programs, pipeline files and module functions import from `skein`. */
 
 // Pipelines
 export { defineModule, definePipeline } from './pipeline/builder.ts';
@@ -31,7 +31,7 @@ export type { Problem } from './pipeline/text/problems.ts';
 export { pipelineSchema } from './pipeline/print/schema.ts';
 export type { ModuleContext, ModuleFunction } from './ports/module-function.ts';
 
-// What they work on
+// Run specifications and errors
 export type {
   Json,
   Limit,

@@ -1,8 +1,11 @@
-/** What Skein needs of Node.js. Must itself run on older ones that know ES modules: no imports, nothing newer than Node.js 18. */
+/**
+ * The Node.js version check. This file must run on Node.js 18, so it has no imports and uses no
+ * newer features.
+ */
 
 const MAJOR_MIN = 22;
 
-/** One sentence for whoever starts or imports Skein on a Node.js that is too old; '' on any other. */
+/** Returns an error message if this version of Node.js is too old, and '' otherwise. */
 export function nodeProblem(version: string = process.versions.node): string {
   return Number(version.split('.')[0]) < MAJOR_MIN
     ? `skein needs Node.js ${MAJOR_MIN} or later, and this is ${version}`

@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 /**
- * The process: no verb starts a node, a verb talks to one. This file must parse and run on any Node.js that knows ES
- * modules, so it checks the version before it loads anything else.
+ * The entry point of the `skein` executable. This file must run on any Node.js with ES modules, so
+ * it checks the version before it imports anything else.
  */
 import { fileURLToPath } from 'node:url';
 import { nodeProblem } from './node-version.ts';

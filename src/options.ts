@@ -1,6 +1,6 @@
 /**
- * What a node is started with. `resolveOptions` makes it of flags and environment: flag > environment > default, each
- * value checked and quoted when it is refused, combinations checked at the end.
+ * The options of a node. `resolveOptions` reads them from flags, then environment variables, then
+ * defaults. It validates each value, and finally their combinations.
  */
 import { availableParallelism } from 'node:os';
 import { isIP } from 'node:net';
@@ -43,77 +43,169 @@ type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 type LogFormat = 'pretty' | 'json';
 
 export interface NodeOptions {
-  /** Multiaddrs to dial first and for ever again. @default [] */
+  /**
+   * Multiaddrs of nodes to connect to at startup. They are retried indefinitely.
+   * @default []
+   */
   readonly bootstrap: readonly string[];
-  /** '' = host name, a dash and 6 characters of the peer id. @default '' */
+  /**
+   * The node's display name. '' uses the host name, a dash and 6 characters of the peer ID.
+   * @default ''
+   */
   readonly name: string;
-  /** Label → value, '' for a label without one. @default {} */
+  /**
+   * Labels that modules can require. A label without a value maps to ''.
+   * @default {}
+   */
   readonly labels: Readonly<Record<string, string>>;
-  /** Cpu slots offered. More than cores suits modules that wait; 0 executes nothing. @default number of cores */
+  /**
+   * The number of CPU slots. More slots than cores suit I/O-bound modules; with 0 the node runs no
+   * modules.
+   * @default number of cores
+   */
   readonly slots: number;
-  /** '' = the first folder `$XDG_DATA_HOME/skein/<slot>` whose lock is free. @default '' */
+  /**
+   * The data directory. '' uses the first unlocked directory `$XDG_DATA_HOME/skein/<slot>`.
+   * @default ''
+   */
   readonly dataDir: string;
-  /** IP addresses on which other nodes are heard; [] = all addresses of this machine. @default [] */
+  /**
+   * The IP addresses on which to listen for other nodes. [] listens on all addresses.
+   * @default []
+   */
   readonly p2pHost: readonly string[];
-  /** @default { port: 9000, fixed: false } */
+  /**
+   * The TCP port for connections from other nodes.
+   * @default { port: 9000, fixed: false }
+   */
   readonly p2pPort: PortOption;
-  /** @default { port: 8080, fixed: false } */
+  /**
+   * The TCP port of the HTTP API and web UI.
+   * @default { port: 8080, fixed: false }
+   */
   readonly httpPort: PortOption;
-  /** IP address or host name to bind HTTP to. @default '127.0.0.1' */
+  /**
+   * The IP address or host name on which the HTTP server listens.
+   * @default '127.0.0.1'
+   */
   readonly httpHost: string;
-  /** Names that HTTP requests may have in their Host header, beside those of the node and the machine. @default [] */
+  /**
+   * Names allowed in the Host header of HTTP requests, in addition to the node's name and the host
+   * name.
+   * @default []
+   */
   readonly httpAllowHost: readonly string[];
   /**
-   * Bearer token that everybody needs who uses HTTP over TCP. '' = one is read from `httpTokenFile`, and programs of
-   * this user need none where the system tells whose they are. Secret. @default ''
+   * A secret bearer token that every HTTP request over TCP must carry. If it is '', the token is
+   * read from `httpTokenFile`, and the node's own user needs none where the operating system can
+   * identify the caller.
+   * @default ''
    */
   readonly httpToken: string;
-  /** '' = `http.token` beside the cluster key, or in the data directory when `key` is given. @default '' */
+  /**
+   * The file with the HTTP token. '' uses `http.token` next to the cluster key, or in the data
+   * directory if `key` is set.
+   * @default ''
+   */
   readonly httpTokenFile: string;
-  /** @default true */
+  /**
+   * Whether to discover other nodes with multicast DNS.
+   * @default true
+   */
   readonly mdns: boolean;
-  /** false = never stores the log. @default true */
+  /**
+   * Whether the node may store the Raft log and vote. If false, it is only a worker.
+   * @default true
+   */
   readonly vote: boolean;
-  /** When it goes on without those who have the vote. @default 'two' */
+  /**
+   * Whether the node takes over the runs when a majority of the voters is unreachable. See
+   * `--takeover`.
+   * @default 'two'
+   */
   readonly takeover: Takeover;
-  /** Command that makes sure that a lost machine is off; '' = people say it. @default '' */
+  /**
+   * A command that ensures that an unreachable node is off. If it is '', an operator confirms this
+   * with `skein node vouch`.
+   * @default ''
+   */
   readonly fence: string;
-  /** @default 'skein' */
+  /**
+   * Only nodes with the same cluster name join each other.
+   * @default 'skein'
+   */
   readonly clusterName: string;
-  /** The cluster key as text; '' = read `keyFile`. Secret. @default '' */
+  /**
+   * The secret cluster key. If it is '', the key is read from `keyFile`.
+   * @default ''
+   */
   readonly key: string;
-  /** '' = `$XDG_CONFIG_HOME/skein/cluster.key`. @default '' */
+  /**
+   * The file with the cluster key. '' uses `$XDG_CONFIG_HOME/skein/cluster.key`.
+   * @default ''
+   */
   readonly keyFile: string;
-  /** Programs to look for beside the usual ones. @default [] */
+  /**
+   * Programs to detect at startup, in addition to the built-in list.
+   * @default []
+   */
   readonly tools: readonly string[];
-  /** @default 'default' */
+  /**
+   * The timing profile.
+   * @default 'default'
+   */
   readonly profile: ProfileName;
-  /** Durations of the profile; an embedding program may give its own (checked by `checkTiming`). */
+  /**
+   * The timeouts and intervals of the profile. An embedding program may set its own, which
+   * `checkTiming` validates.
+   */
   readonly timing: Timing;
-  /** Multiaddrs to tell others instead of the detected ones. @default [] */
+  /**
+   * Multiaddrs to advertise to other nodes instead of the detected ones.
+   * @default []
+   */
   readonly announce: readonly string[];
-  /** How long a blob is kept after its last use and the end of the last run that refers to it, ms. @default 7 days */
+  /**
+   * How long a blob is kept after its last use and after the last run that refers to it has
+   * finished.
+   * @default 7 days
+   */
   readonly blobRetentionMs: number;
-  /** Room for blobs. @default { share: 0.8 } */
+  /**
+   * The disk space that blobs may use.
+   * @default { share: 0.8 }
+   */
   readonly blobQuota: BlobQuota;
-  /** What caches that runs keep for later ones may take together, bytes. @default 10 GiB */
+  /**
+   * The total disk space that dependency caches may use.
+   * @default 10 GiB
+   */
   readonly cacheQuotaBytes: number;
-  /** Of blobs, sent to all other nodes together; 0 = no limit. @default 0 */
+  /**
+   * The total rate at which the node sends blobs to other nodes. 0 means unlimited.
+   * @default 0
+   */
   readonly blobBytesPerSecond: number;
-  /** @default 'info' */
+  /**
+   * The minimum level of messages in the node's log.
+   * @default 'info'
+   */
   readonly logLevel: LogLevel;
-  /** 'auto' = pretty when stdout is a terminal, else json. @default 'auto' */
+  /**
+   * The format of the node's log. 'auto' is 'pretty' if stdout is a terminal, and 'json' otherwise.
+   * @default 'auto'
+   */
   readonly logFormat: LogFormat | 'auto';
 }
 
 export interface PortOption {
-  /** 0 = any free port. */
+  /** The port number, or 0 for any free port. */
   readonly port: number;
-  /** It was asked for: busy is an error. Otherwise the next free port is taken. */
+  /** If true, a busy port is an error. If false, the next free port is used. */
   readonly fixed: boolean;
 }
 
-/** A node with nothing said about it. */
+/** Returns the default options of a node. */
 export function defaultOptions(): NodeOptions {
   return {
     bootstrap: [],
@@ -148,17 +240,23 @@ export function defaultOptions(): NodeOptions {
   };
 }
 
-/** As the command line gives them; repeatable ones as lists, switches as `true`. */
+/** Flag values from the command line. Repeatable flags are lists, and switches are `true`. */
 export type FlagValues = { readonly [flag in OptionFlag]?: string | readonly string[] | boolean };
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 interface Given {
   readonly text: string;
-  /** `--slots` or `SKEIN_SLOTS`: what to blame. */
+  /**
+   * The flag or environment variable that supplied the value, such as `--slots` or `SKEIN_SLOTS`,
+   * for error messages.
+   */
   readonly origin: string;
 }
 
-/** @throws SkeinError OPTION_INVALID quoting the value and where it came from. */
+/**
+ * Builds a node's options from flags and environment variables.
+ * @throws SkeinError OPTION_INVALID, which quotes the value and its origin
+ */
 export function resolveOptions(flags: FlagValues, env: Environment): NodeOptions {
   const fallback = defaultOptions();
   const one = <T>(
@@ -221,7 +319,7 @@ export function resolveOptions(flags: FlagValues, env: Environment): NodeOptions
   return options;
 }
 
-/** Combinations that cannot be meant. */
+/** Rejects combinations of options that contradict each other. */
 function checkCombinations(options: NodeOptions, flags: FlagValues): void {
   if (options.key !== '' && flags['key-file'] !== undefined) {
     throw new SkeinError(
@@ -267,7 +365,10 @@ function checkCombinations(options: NodeOptions, flags: FlagValues): void {
   }
 }
 
-/** Hints on variables that look like mistyped ones, so that a setting is not lost in silence. */
+/**
+ * Returns a warning for each `SKEIN_` variable that looks like a misspelt option, so that it is not
+ * silently ignored.
+ */
 export function suspectVariables(env: Environment): string[] {
   const known = [...definitions.map((definition) => definition.env), ...otherVariables];
   return Object.keys(env)
@@ -347,7 +448,7 @@ function parseHost(text: string, origin: string): string {
   );
 }
 
-/** Its value is a secret: never quoted. */
+/** Validates SKEIN_HTTP_TOKEN. The value is secret, so the error does not quote it. */
 function parseToken(text: string | undefined): string {
   if (text === undefined || text === '') return '';
   if (!isHttpToken(text)) {

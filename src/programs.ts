@@ -1,6 +1,7 @@
 /**
- * Files that are started or imported by their path: processes, threads, and what pipeline files import. In the repository each
- * lies where it belongs; the package is bundled, and has them side by side.
+ * Files that are started or imported by path: child processes, worker threads, and the builder that
+ * pipeline files import. In a checkout they are at these source paths; in the bundled package they
+ * are all in one directory.
  */
 import { fileURLToPath } from 'node:url';
 
@@ -19,7 +20,7 @@ export function programPath(name: keyof typeof sources): string {
   );
 }
 
-/** The files of the page. */
+/** The directory with the static files of the web UI. */
 export const webFolder = fileURLToPath(
   new URL(import.meta.url.endsWith('.ts') ? '../dist/web' : './web', import.meta.url),
 );

@@ -1,4 +1,7 @@
-/** What `dist/index.js` imports first: on a Node.js that is too old a program hears so before anything else is evaluated. */
+/**
+ * `dist/index.js` imports this module first, so an unsupported Node.js gets a clear error before
+ * any other code is evaluated.
+ */
 import { nodeProblem } from './node-version.ts';
 
 const problem = nodeProblem();

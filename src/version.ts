@@ -1,4 +1,4 @@
-/** Version of this package. */
+/** The version of this package, read from package.json. */
 import { readFileSync } from 'node:fs';
 
 const { version } = JSON.parse(

@@ -1,4 +1,7 @@
-/** Errors as people see them: what, where, and what to do. Always on stderr, so that data can be piped. */
+/**
+ * Prints errors with their location and a hint. They always go to stderr, so that stdout can be
+ * piped.
+ */
 import { hintOf } from '../error-hints.ts';
 import { isSkeinError, SkeinError } from '../errors.ts';
 import { painter } from './output/format.ts';
@@ -19,7 +22,10 @@ export function printError(io: CliIo, error: unknown): void {
   if (hint !== '') line(io.stderr, `${paint('dim', 'hint')}: ${hint}`);
 }
 
-/** Places in a request, by JSON path. Those of a pipeline file are in the message itself, with their lines. */
+/**
+ * Lists the invalid fields of a request by JSON path. Problems in a pipeline file are already in
+ * the message, with their line numbers.
+ */
 function placesOf(error: SkeinError): string[] {
   const { problems } = error.data;
   if (!Array.isArray(problems) || error.code !== 'REQUEST_INVALID') return [];

@@ -1,24 +1,27 @@
-/** Exit codes, fixed: scripts depend on them (docs/reference/cli.md). */
+/** The exit codes of the command line. Scripts depend on them, so they must not change. */
 import { isSkeinError, type ErrorCode } from '../errors.ts';
 
 export const exitCodes = {
   ok: 0,
-  /** The run ended, but did not succeed. */
+  /** The run finished but did not succeed. */
   runFailed: 1,
-  /** Mistyped command line, invalid file or parameter, unknown run or node. */
+  /** The command line, a file or a parameter is invalid, or the run or node is unknown. */
   usage: 2,
-  /** No node answers, no quorum. */
+  /** No node is reachable, or the cluster has no quorum. */
   unreachable: 3,
   unauthorised: 4,
-  /** Accepted, but no node can take it (`--place-timeout`). */
+  /** The run was accepted, but no module was scheduled within `--place-timeout`. */
   unplaced: 5,
-  /** The state forbids it: the run is final, a limit is reached, the folder is in use. */
+  /**
+   * The current state forbids the request: the run has finished, a limit was reached, or the data
+   * directory is in use.
+   */
   conflict: 6,
-  /** `runs wait --no-wait`: not final yet. */
+  /** `runs wait --no-wait` found that the run has not finished. */
   pending: 8,
-  /** A bug in Skein, or a broken disk (EX_SOFTWARE of sysexits.h). */
+  /** A bug in Skein, or a disk failure (EX_SOFTWARE in sysexits.h). */
   internal: 70,
-  /** The command's own `--timeout` was hit. */
+  /** The command's `--timeout` expired. */
   timeout: 124,
   interrupted: 130,
 } as const;

@@ -1,4 +1,4 @@
-/** What a verb may touch of the process; tests hand in their own. */
+/** The parts of the process that commands may use. Tests supply their own implementation. */
 import type { TerminalOutput } from '../terminal/output.ts';
 import { stderr, stdout } from '../terminal/standard-streams.ts';
 import { ignoresHangup } from './hangup.ts';
@@ -9,20 +9,30 @@ export interface CliIo {
   readonly stdin: AsyncIterable<Buffer | string>;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly cwd: string;
-  /** Wall clock, ms. */
+  /** Returns the wall-clock time in Unix milliseconds. */
   readonly now: () => number;
-  /** Calls `listener` at each such signal, in place of ending; @returns stops that. */
+  /**
+   * Calls `listener` on each such signal instead of exiting.
+   * @returns A function that removes the listener.
+   */
   readonly onSignal: (signal: StopSignal, listener: () => void) => () => void;
-  /** It was started so that it outlives its terminal. */
+  /** Whether the process was started to outlive its terminal, for example with `nohup`. */
   readonly ignoresHangup: boolean;
 }
 
 export type StopSignal = 'SIGINT' | 'SIGTERM' | 'SIGHUP';
 
-/** A terminal signals the whole process group, and the wrapper of an old Node.js passes its own on: one Ctrl-C, two signals. */
+/**
+ * Signals closer together than this count as one. Under the wrapper of reexecute.ts, one Ctrl-C
+ * arrives twice: from the terminal and from the wrapper.
+ */
 const DOUBLED_SIGNAL_MS = 100;
 
-/** @param isWrapped a wrapper on an old Node.js started this process and passes signals on. */
+/**
+ * Returns the I/O of the real process.
+ * @param isWrapped Whether the wrapper of reexecute.ts started this process and forwards signals to
+ * it.
+ */
 export function processIo(isWrapped: boolean): CliIo {
   return {
     stdout,
@@ -50,7 +60,7 @@ export function line(output: TerminalOutput, text: string): void {
   output.write(`${text}\n`);
 }
 
-/** A block that is painted over again and again: only where somebody watches a capable terminal. */
+/** Whether output can be repainted in place, which requires an interactive terminal outside CI. */
 export function isLive(io: CliIo): boolean {
   return io.stdout.isTTY && io.env['TERM'] !== 'dumb' && !isSet(io.env['CI']);
 }

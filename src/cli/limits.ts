@@ -1,26 +1,35 @@
-/** Bounds of the command line. */
+/** Limits of the command line. */
 
-/** Nodes that are tried. */
+/** The maximum number of nodes that the client tries. */
 export const ENDPOINTS_MAX = 64;
-/** One answer. */
+/** The maximum size of a response body that is read into memory. */
 export const RESPONSE_BYTES_MAX = 256 * 1024 * 1024;
-/** Characters of one event; a run of 100,000 modules fits in its `final` event. */
+/**
+ * The maximum length of a server-sent event, in characters. The `final` event of a run with 100,000
+ * modules fits.
+ */
 export const SSE_EVENT_LENGTH_MAX = 128 * 1024 * 1024;
-/** A `--params-file`. @limit cli */
+/** Size of a `--params-file`. @limit cli */
 export const PARAMS_FILE_BYTES_MAX = 4 * 1024 * 1024;
-/** Nodes that an explanation lists for people; `-o json` has all. */
+/** The maximum number of nodes that `module explain` lists; `-o json` has all of them. */
 export const EXPLAINED_NODES_MAX = 50;
-/** Modules that `logs -f RUN` follows at a time. @limit cli */
+/** Modules that `logs -f RUN` follows concurrently. @limit cli */
 export const LOG_STREAMS_MAX = 32;
-/** A longer line is shown in parts where lines have names in front. */
+/** When lines are prefixed with module names, a longer line is split into parts. */
 export const LOG_LINE_BYTES_MAX = 64 * 1024;
-/** Room for the name in front of a line; a longer one pushes its line. */
+/**
+ * The maximum width to which module names are padded in log prefixes. Longer names are not
+ * truncated.
+ */
 export const LOG_NAME_WIDTH_MAX = 24;
-/** `pipeline plan --workers`. @limit cli */
+/** Simulated workers (`pipeline plan --workers`). @limit cli */
 export const PLAN_WORKERS_MAX = 10_000;
-/** Cpu slots of each of them. */
+/** The maximum number of CPU slots per simulated worker (`pipeline plan --slots`). */
 export const PLAN_SLOTS_MAX = 4096;
-/** Modules in the table of `pipeline plan --cluster`; `--all` shows all. */
+/** The maximum number of modules that `pipeline plan --cluster` lists without `--all`. */
 export const PLAN_ROWS_MAX = 50;
-/** Runs among which `pipeline plan --cluster` looks for the last one of the same name. */
+/**
+ * The number of recent runs that `pipeline plan --cluster` searches for an earlier run of the
+ * pipeline.
+ */
 export const PLAN_RUNS_SEARCHED_MAX = 1000;

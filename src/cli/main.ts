@@ -1,4 +1,4 @@
-/** The command line: a verb, or none to start a node. */
+/** Parses the command line and runs the command. Without a command, it starts a node. */
 import { Command, CommanderError } from 'commander';
 import { SkeinError } from '../errors.ts';
 import { programName } from '../io/program-name.ts';
@@ -25,14 +25,16 @@ import { addUp, nodeOptionsHelp, type UpContext } from './commands/up.ts';
 import { addVersion } from './commands/version.ts';
 
 export interface MainInit {
-  /** Without the program itself. */
+  /** The arguments after the program name. */
   readonly argv: readonly string[];
   readonly io: CliIo;
-  /** Starts a node; loaded only when one is started. */
+  /**
+   * Imports the function that starts a node, so that other commands do not load the node's code.
+   */
   readonly startNode: UpContext['startNode'];
 }
 
-/** @returns the exit code; errors are printed, never thrown. */
+/** Runs the command line and returns the exit code. Errors are printed, never thrown. */
 export async function main({ argv, io: given, startNode }: MainInit): Promise<number> {
   let io = given;
   try {
@@ -48,7 +50,10 @@ export async function main({ argv, io: given, startNode }: MainInit): Promise<nu
   }
 }
 
-/** No verb means `up`; only help and version stand alone. */
+/**
+ * Inserts the default command `up` if the arguments name no command, except for `--help` and
+ * `--version`.
+ */
 function withVerb(argv: readonly string[]): readonly string[] {
   const [first] = argv;
   const isAlone = first === '--help' || first === '-h' || first === '--version' || first === '-V';
@@ -98,14 +103,19 @@ function commandsOf(command: Command): Command[] {
   return [command, ...command.commands.flatMap((each) => commandsOf(each))];
 }
 
-/** Options that name a file or a folder: `--key-file=~/x` comes as it was typed. */
+/**
+ * Expands `~/` in options that take a path, because shells do not expand it in `--key-file=~/x`.
+ */
 function readPaths(command: Command, { env }: CliIo): void {
   for (const option of command.options)
     if (/<(?:file|dir)>$/i.test(option.flags))
       option.argParser((text: string) => typedPath(text, `--${option.name()}`, env));
 }
 
-/** Every user of a machine can read the command lines of all processes. The value is not shown again here. */
+/**
+ * Rejects a cluster key among the arguments, which all users of the host can read. The error does
+ * not repeat the key.
+ */
 function refuseKeys(argv: readonly string[]): void {
   const end = argv.indexOf('--');
   const flag = argv
@@ -121,7 +131,10 @@ function refuseKeys(argv: readonly string[]): void {
   );
 }
 
-/** Help asked for is a success; everything else that commander ends with is a mistyped command line. */
+/**
+ * Maps a commander error to an exit code. Requested help is a success, and anything else is a usage
+ * error.
+ */
 function commanderExit(io: CliIo, error: CommanderError): ExitCode {
   if (error.code === 'commander.helpDisplayed' || error.code === 'commander.version')
     return exitCodes.ok;

@@ -1,4 +1,7 @@
-/** `-p k=v` and `--params-file`: the parameters of a run as given, before the pipeline says what they must be. */
+/**
+ * Reads the raw parameters of a run from `-p name=value` and `--params-file`. The pipeline
+ * validates them later.
+ */
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { Option } from 'commander';
@@ -22,7 +25,10 @@ export function onlyOption(): Option {
   ).argParser(collect);
 }
 
-/** Single parameters win over those of the file. @throws SkeinError PARAM_INVALID */
+/**
+ * Returns the given parameters. `-p` overrides the values in `--params-file`.
+ * @throws SkeinError PARAM_INVALID
+ */
 export async function givenParams(
   flags: ParamFlags,
   io: Pick<CliIo, 'cwd' | 'stdin'>,
@@ -31,7 +37,7 @@ export async function givenParams(
   const single = new Map<string, Set<string>>();
   for (const [name, value] of (flags.param ?? []).map(splitParam))
     single.set(name, (single.get(name) ?? new Set()).add(value));
-  // Of those that are given several times the pipeline says whether they take a list.
+  // A repeated parameter becomes a list. The pipeline later rejects it unless it declares a list.
   const given = Array.from(single, ([name, values]): [string, Json] => {
     const [first = '', ...more] = values;
     return [name, more.length === 0 ? first : [first, ...more]];

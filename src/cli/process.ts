@@ -1,4 +1,4 @@
-/** Ties the command line to this process: streams, signals, exit code. */
+/** Connects the command line to this process's streams, signals and exit code. */
 import { weighBuffersWithHeap } from '../io/buffer-weight.ts';
 import { processIo } from './io.ts';
 import { main } from './main.ts';
@@ -8,10 +8,10 @@ export async function runProcess(argv: readonly string[]): Promise<void> {
   const isWrapped = followWrapper();
   let startsNode = false;
   let isHeard = true;
-  // `skein runs list | head`: the reader has seen enough.
+  // A closed pipe is not an error, as in `skein runs list | head`.
   const onError = (error: NodeJS.ErrnoException): void => {
     isHeard = false;
-    // Its log has no reader any more, or no room; what it executes has nothing to do with that.
+    // A node keeps running its modules even if its log has no reader or the disk is full.
     if (startsNode) return;
     if (error.code === 'EPIPE') process.exit(0);
     throw error;
@@ -24,18 +24,21 @@ export async function runProcess(argv: readonly string[]): Promise<void> {
     return (await import('../io/start.ts')).startNode;
   };
   process.exitCode = await main({ argv, io: processIo(isWrapped), startNode });
-  // What a verb may have left open (sockets kept alive, watchers) must not hold the process.
+  // Exit explicitly, because keep-alive sockets or watchers could keep the process running.
   if (process.stdout.writableLength === 0 || !isHeard) process.exit();
   process.stdout.once('drain', () => process.exit());
 }
 
-/** When the wrapper that an old Node.js became is killed, nobody would pass signals on any more: end with it. */
+/**
+ * Returns whether the wrapper of reexecute.ts started this process. If so, this process exits with
+ * the wrapper, since it would no longer receive signals.
+ */
 function followWrapper(): boolean {
   const isWrapped =
     process.env[WRAPPED_VARIABLE] !== undefined &&
     process.channel !== undefined &&
     process.channel !== null;
-  // Not for the processes that this one starts.
+  // Child processes must not inherit the variable.
   delete process.env[WRAPPED_VARIABLE];
   if (!isWrapped) return false;
   process.once('disconnect', () => process.kill(process.pid, 'SIGKILL'));

@@ -1,6 +1,6 @@
 /**
- * Runs this program again with the Node.js that came with it, when the one that was started is too old. Must itself run
- * on that old one: nothing newer than Node.js 18.
+ * Restarts the program with the Node.js that was installed with Skein, if the current one is too
+ * old. This file runs on the old version, so it must not use features newer than Node.js 18.
  */
 import { spawn } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
@@ -9,7 +9,7 @@ import { constants } from 'node:os';
 import { dirname, join } from 'node:path';
 import { nodeProblem } from '../node-version.ts';
 
-/** Tells the new process that it was started from here. */
+/** The environment variable that marks a process as started by this wrapper. */
 export const WRAPPED_VARIABLE = 'SKEIN_REEXECUTED';
 
 const USAGE_EXIT_CODE = 2;
@@ -18,11 +18,14 @@ const forwarded = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGUSR2', 'SIGBREA
 interface ReexecuteInit {
   readonly script: string;
   readonly argv: readonly string[];
-  /** Why this Node.js will not do. */
+  /** The message that explains why the current Node.js is not supported. */
   readonly problem: string;
 }
 
-/** Never returns: ends as the new process ends. */
+/**
+ * Starts the program as a child process, forwards signals to it, and exits with its exit code or
+ * signal.
+ */
 export function reexecute({ script, argv, problem }: ReexecuteInit): void {
   const binary = process.env[WRAPPED_VARIABLE] === undefined ? bundledNode(script) : undefined;
   if (binary === undefined) {
@@ -31,7 +34,8 @@ export function reexecute({ script, argv, problem }: ReexecuteInit): void {
     );
     process.exit(USAGE_EXIT_CODE);
   }
-  // The channel closes when this process dies, even by SIGKILL: the new one then ends too.
+  // The IPC channel closes when this process dies, even from SIGKILL, which makes the child exit
+  // too.
   const child = spawn(binary, [...process.execArgv, script, ...argv], {
     stdio: ['inherit', 'inherit', 'inherit', 'ipc'],
     env: { ...process.env, [WRAPPED_VARIABLE]: '1' },
@@ -49,7 +53,10 @@ export function reexecute({ script, argv, problem }: ReexecuteInit): void {
   });
 }
 
-/** The binary of the npm package `node`, found from the folder of this package upwards: also when it is a dependency. */
+/**
+ * Returns the binary of the npm package `node`, if it is recent enough. Module resolution also
+ * finds it when Skein is a dependency.
+ */
 function bundledNode(script: string): string | undefined {
   try {
     const manifest = createRequire(script).resolve('node/package.json');
@@ -61,7 +68,7 @@ function bundledNode(script: string): string | undefined {
     );
     return nodeProblem(version) === '' && existsSync(binary) ? binary : undefined;
   } catch {
-    // Not installed.
+    // The package `node` is not installed.
     return undefined;
   }
 }

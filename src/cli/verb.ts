@@ -1,4 +1,4 @@
-/** What the verbs share: how one is declared, and the options that find a node. */
+/** Helpers for declaring commands, including the options that select a node. */
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { isSkeinError } from '../errors.ts';
 import { parseTimeout } from '../options/values.ts';
@@ -13,14 +13,14 @@ const STALE_MS_MIN = 3000;
 
 export interface VerbContext {
   readonly io: CliIo;
-  /** Set by the verb that ran. */
+  /** The exit code of the command that ran. */
   exitCode: ExitCode;
 }
 
-/** Adds one verb to a program. */
+/** Adds a command to its parent. */
 export type AddVerb = (program: Command, context: VerbContext) => void;
 
-/** Runs an action and keeps its exit code. */
+/** Wraps a command's action so that its exit code is stored in the context. */
 export function action<A extends unknown[]>(
   context: VerbContext,
   run: (...values: A) => Promise<ExitCode> | ExitCode,
@@ -30,7 +30,7 @@ export function action<A extends unknown[]>(
   };
 }
 
-/** Options of every verb that talks to a node. */
+/** Adds the options that select the node to connect to. */
 export function withNode(command: Command): Command {
   return command
     .addOption(
@@ -43,11 +43,11 @@ export function withNode(command: Command): Command {
 }
 
 export function clientFor(io: CliIo, flags: EndpointFlags): Client {
-  // Mistyped addresses are reported before anything is tried.
+  // Validate the addresses now, before any request is sent.
   findEndpoints(flags, io);
   let isTold = false;
   const stale = (ageMs: number): void => {
-    // An election takes a moment, and is no news.
+    // Brief staleness is normal during an election and needs no warning.
     if (isTold || ageMs < STALE_MS_MIN) return;
     isTold = true;
     line(io.stderr, `As of ${age(ageMs)} ago: this node hears no majority.`);
@@ -59,7 +59,10 @@ export function collect(value: string, before: readonly string[] | undefined): r
   return [...(before ?? []), value];
 }
 
-/** For `argParser`: commander adds the flag's name to the message. */
+/**
+ * Returns an `argParser` for an integer in a range. Commander adds the flag's name to the error
+ * message.
+ */
 export function wholeNumber(min: number, max: number): (value: string) => number {
   return (value) => {
     const amount = Number(value);
@@ -71,8 +74,8 @@ export function wholeNumber(min: number, max: number): (value: string) => number
 const DATE = /^\d{4}-\d\d-\d\d(?:[T ]\d\d:\d\d(?::\d\d)?(?:Z|[+-]\d\d:\d\d)?)?$/;
 
 /**
- * For `argParser`: how long ago, or a date, by the clock and the time zone of this machine.
- * @returns wall ms, by the present.
+ * An `argParser` for a point in time: a duration ago, or a date in the local time zone.
+ * @returns A function that maps the current time to that point, both in Unix milliseconds.
  */
 export function moment(value: string): (now: number) => number {
   const agoMs = parseDuration(value.trim());
@@ -83,7 +86,7 @@ export function moment(value: string): (now: number) => number {
   return () => at;
 }
 
-/** For `argParser`. */
+/** An `argParser` for a duration, which it returns in milliseconds. */
 export function duration(value: string): number {
   try {
     return parseTimeout(value, 'it');

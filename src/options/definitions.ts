@@ -1,19 +1,23 @@
 /**
- * Every option of a node, in the order in which `--help` and docs/reference/options.md show them. A test compares this
- * table with that page. Each option is a flag and an environment variable; secrets are never flags, since every user
- * of a machine can read the command lines of all processes.
+ * The options of a node, from which `--help` and docs/reference/options.md are generated. Each
+ * option has a flag and an environment variable. Secrets have no flag, because all users of a host
+ * can read the command line of a process.
  */
 
 export interface OptionDefinition {
-  /** Without dashes; `''` for values that only the environment may carry. */
+  /**
+   * The flag without its leading dashes, or `''` for a secret that only the environment can supply.
+   */
   readonly flag: string;
   readonly env: string;
-  /** Placeholder of the value; absent for switches. */
+  /** The placeholder for the value in the help text. Switches have none. */
   readonly value?: string;
-  /** May be given several times; in the environment separated by commas. */
+  /**
+   * Whether the flag can be repeated. The environment variable then takes a comma-separated list.
+   */
   readonly repeatable?: boolean;
   readonly meaning: string;
-  /** As shown to people. */
+  /** The default value, as described in the help text. */
   readonly fallback: string;
 }
 
@@ -243,7 +247,10 @@ export type OptionEnv = Definition['env'];
 
 export const definitions: readonly OptionDefinition[] = optionDefinitions;
 
-/** Variables that the CLI reads or that modules are given; known, so that no typing error is suspected. */
+/**
+ * Variables that the CLI reads or that modules receive. They are listed so that they are not
+ * reported as misspelt options.
+ */
 export const otherVariables: readonly string[] = [
   'SKEIN_API',
   'SKEIN_RUN_ID',

@@ -1,4 +1,4 @@
-/** Options that a program gives to `createNode`: names and kinds are checked, as those of the command line are. */
+/** Validates the names and types of the options that a program passes to `createNode`. */
 import { inspect } from 'node:util';
 import { SkeinError } from '../errors.ts';
 import { suggest } from '../pipeline/text/suggest.ts';
@@ -72,7 +72,10 @@ const kinds = {
 
 const secrets: ReadonlySet<string> = new Set(['key', 'httpToken']);
 
-/** @returns them without those that are undefined. @throws SkeinError OPTION_INVALID */
+/**
+ * Validates the options and returns them without the undefined ones.
+ * @throws SkeinError OPTION_INVALID
+ */
 export function checkGiven<T extends object>(options: T): T {
   const given = Object.entries(options).filter(([, value]) => value !== undefined);
   for (const [name, value] of given) {

@@ -1,14 +1,17 @@
-/** Bounds of options. */
+/** Limits on the values of node options. */
 
-/** Values of one repeatable option. */
+/** The maximum number of values for one repeatable option. */
 export const OPTION_VALUES_MAX = 256;
-/** Cpu slots of one node. @limit cluster */
+/** CPU slots per node. @limit cluster */
 export const SLOTS_MAX = 65_536;
-/** Longest duration that a timer takes (2^31 - 1 ms, about 24 days). */
+/** The longest delay that a Node.js timer supports: 2^31 - 1 ms, about 24 days. */
 export const DURATION_MS_MAX = 2_147_483_647;
-/** Characters of one address; guards against pasted files. */
+/** The maximum length of an address. It catches a file that was pasted by mistake. */
 export const ADDRESS_LENGTH_MAX = 1024;
-/** `--blob-retention`. @limit files */
+/** Retention period of blobs (`--blob-retention`). @limit files */
 export const RETENTION_MS_MAX = 3650 * 86_400_000;
-/** Lowest limit of what a node sends of files, bytes a second: with less, a piece would take longer than others wait for it. */
+/**
+ * The minimum of `--blob-bandwidth`, in bytes per second. At a lower rate, the receiver would time
+ * out waiting for a piece.
+ */
 export const BLOB_BANDWIDTH_MIN = 64 * 1024;

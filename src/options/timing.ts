@@ -1,6 +1,7 @@
 /**
- * Timing profiles. The durations hang together (a lease must end before the next election may begin, a worker must
- * fence itself before its session is given away), so people choose a profile, not single values.
+ * Timing profiles. The durations depend on each other (a lease must end before the next election,
+ * and a worker must fence itself before its session expires), so users choose a profile rather than
+ * individual values.
  */
 import { SkeinError } from '../errors.ts';
 import type { Timing } from '../runtime/init.ts';
@@ -26,7 +27,10 @@ const fallback: Timing = {
 
 export const timingProfiles: Readonly<Record<ProfileName, Timing>> = {
   default: fallback,
-  /** Machines on cables: silence means loss sooner. Costs false elections where the network or the disk hiccups. */
+  /**
+   * For wired networks. Failures are detected sooner, at the cost of needless elections when the
+   * network or disk stalls.
+   */
   wired: {
     ...fallback,
     heartbeatMs: 50,
@@ -36,7 +40,10 @@ export const timingProfiles: Readonly<Record<ProfileName, Timing>> = {
     sessionTtlMs: 2500,
     selfFenceMs: 2000,
   },
-  /** Machines whose radio naps: twice as patient. Costs twice the silence before a lost leader is replaced. */
+  /**
+   * For Wi-Fi with power saving. Timeouts are doubled, so replacing a failed leader takes twice as
+   * long.
+   */
   wifi: {
     ...fallback,
     heartbeatMs: 200,
@@ -51,8 +58,8 @@ export const timingProfiles: Readonly<Record<ProfileName, Timing>> = {
     seekMs: 3000,
   },
   /**
-   * Several nodes on one machine in a test: everything about half a second, which is as quick as two busy cores allow
-   * before a process that had to wait for its turn looks like one that was suspended. Not for real networks.
+   * For tests with several nodes on one host, not for real networks. Timeouts are about half a
+   * second: with shorter ones, a process waiting for one of two busy cores would look suspended.
    */
   test: {
     heartbeatMs: 50,
@@ -72,7 +79,10 @@ export const timingProfiles: Readonly<Record<ProfileName, Timing>> = {
   },
 };
 
-/** Refuses combinations that would break a promise of the protocol, quoting both values. */
+/**
+ * Rejects combinations of durations that would break a guarantee of the protocol. The error quotes
+ * both values.
+ */
 export function checkTiming(timing: Timing): void {
   const below = (low: keyof Timing, high: keyof Timing, why: string): void => {
     if (timing[low] < timing[high]) return;

@@ -1,4 +1,7 @@
-/** Values of options that no shell has read: env files keep quotes, carriage returns and `~` as they are, and so does what stands behind `=`. */
+/**
+ * Normalises option values that no shell has expanded. Env files keep quotes, carriage returns and
+ * `~`, and `--flag=~/x` keeps its `~`.
+ */
 import { homedir } from 'node:os';
 import { inHome } from '../pipeline/files/find-files.ts';
 import { definitions } from './definitions.ts';
@@ -11,7 +14,11 @@ const pathVariables = new Set(
 );
 const variables = new Set([...definitions.map(({ env }) => env), 'SKEIN_API']);
 
-/** The environment with the variables of Skein as they were meant. @throws SkeinError OPTION_INVALID */
+/**
+ * Returns the environment with quotes and carriage returns removed from Skein's variables, and `~/`
+ * expanded in paths.
+ * @throws SkeinError OPTION_INVALID
+ */
 export function typedEnvironment(env: Environment): Environment {
   const typed = { ...env };
   for (const name of variables) {
@@ -23,7 +30,11 @@ export function typedEnvironment(env: Environment): Environment {
   return typed;
 }
 
-/** `~/x` is in the home folder. @param origin starts the message. @throws SkeinError OPTION_INVALID for what else only a shell replaces */
+/**
+ * Expands a leading `~/` to the home directory.
+ * @param origin The flag or variable to name in an error.
+ * @throws SkeinError OPTION_INVALID for `~user/` and `$VAR`, which only a shell expands
+ */
 export function typedPath(text: string, origin: string, env: Environment): string {
   if (/^~[^/]+\/|^\$/.test(text))
     throw invalid(

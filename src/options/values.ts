@@ -1,4 +1,7 @@
-/** Reads the values that people type: durations, ports, addresses, labels. Every refusal quotes what was found. */
+/**
+ * Parsers for option values such as durations, ports, addresses and labels. Every error quotes the
+ * rejected value.
+ */
 import { isIP } from 'node:net';
 import { multiaddr } from '@multiformats/multiaddr';
 import { SkeinError } from '../errors.ts';
@@ -14,7 +17,10 @@ import {
 export const P2P_PORT_DEFAULT = 9000;
 export const HTTP_PORT_DEFAULT = 8080;
 
-/** @param origin where the value came from, e.g. `--slots` or `SKEIN_SLOTS`; starts the message. */
+/**
+ * Returns the error for an invalid option value.
+ * @param origin The flag or variable that supplied it, such as `--slots` or `SKEIN_SLOTS`.
+ */
 export function invalid(origin: string, found: string, expected: string): SkeinError {
   const shown = found.length > 80 ? `${found.slice(0, 80)}…` : found;
   return new SkeinError(
@@ -24,7 +30,7 @@ export function invalid(origin: string, found: string, expected: string): SkeinE
   );
 }
 
-/** `500ms`, `10s`, `1.5m`, `2h`, `7d` → milliseconds. */
+/** Parses a duration such as `500ms`, `10s`, `1.5m`, `2h` or `7d` into milliseconds. */
 export function parseTimeout(text: string, origin: string): number {
   const value = parseDuration(text.trim());
   if (value === undefined || value > DURATION_MS_MAX)
@@ -39,7 +45,7 @@ export function parseRetention(text: string, origin: string): number {
   return value;
 }
 
-/** `200GiB`, or `50%` of the disk. */
+/** Parses a size such as `200GiB`, or a share of the disk such as `50%`. */
 export function parseQuota(text: string, origin: string): BlobQuota {
   const percent = /^(\d{1,3}(?:\.\d{1,3})?) ?%$/.exec(text.trim())?.[1];
   const share = percent === undefined ? NaN : Number(percent) / 100;
@@ -50,7 +56,7 @@ export function parseQuota(text: string, origin: string): BlobQuota {
   return { bytes };
 }
 
-/** A second; 0 = no limit. */
+/** Parses a size such as `10GiB` into bytes. */
 export function parseBytes(text: string, origin: string): number {
   const bytes = parseSize(text);
   if (bytes === undefined) throw invalid(origin, text, SIZE_FORM);
@@ -85,7 +91,10 @@ export function parseSwitch(text: string, origin: string): boolean {
   throw invalid(origin, text, '1, true, yes, on or 0, false, no, off');
 }
 
-/** A name of a node or a cluster: what can stand in a path, a table cell and a host name. */
+/**
+ * Validates the name of a node or cluster, which must be usable in a path, a table cell and a host
+ * name.
+ */
 export function parseName(text: string, origin: string): string {
   if (/^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/.test(text)) return text;
   throw invalid(
@@ -95,14 +104,14 @@ export function parseName(text: string, origin: string): string {
   );
 }
 
-/** `key=value`, or `key` alone for a label without value. */
+/** Parses `key=value`, or `key` alone for a label without a value. */
 export function parseLabel(text: string, origin: string): readonly [string, string] {
   const match = /^([A-Za-z0-9][A-Za-z0-9._/-]{0,62})(?:=([A-Za-z0-9._:/@+-]{0,127}))?$/.exec(text);
   if (!match) throw invalid(origin, text, 'a label such as gpu or disk=ssd');
   return [match[1] ?? '', match[2] ?? ''];
 }
 
-/** An address to listen on: names may come to mean another one. */
+/** Parses an IP address to listen on. Host names are rejected, because their address can change. */
 export function parseIp(text: string, origin: string): string {
   if (/^fe[89ab]/i.test(text) && isIP(text) === 6 && !text.includes('%'))
     throw invalid(
@@ -125,15 +134,16 @@ export function isHttpToken(text: string): boolean {
   return text.length >= TOKEN_LENGTH_MIN && /^[\x21-\x7e]+$/.test(text);
 }
 
-/** A program name, looked up on PATH: never a path, never a command line. */
+/** Validates the name of a program on the PATH. Paths and command lines are rejected. */
 export function parseTool(text: string, origin: string): string {
   if (/^[A-Za-z0-9][A-Za-z0-9._+-]{0,62}$/.test(text)) return text;
   throw invalid(origin, text, 'the name of a program on the PATH, such as ffmpeg');
 }
 
 /**
- * What people type for a peer → a multiaddr: a multiaddr as it is, `host:port`, `[ip6]:port`, or a host alone with the
- * default p2p port. DNS names are resolved when dialling, since they may change.
+ * Converts a peer address into a multiaddr. It accepts a multiaddr, `host:port`, `[ip6]:port`, or a
+ * host with the default p2p port. DNS names are resolved later, at each dial, because their address
+ * can change.
  */
 export function parseAddress(text: string, origin: string): string {
   const expected = 'a multiaddr (/ip4/192.168.1.5/tcp/9000), host:port, or a DNS name';
@@ -163,7 +173,7 @@ export function parseAddress(text: string, origin: string): string {
   return checkedMultiaddr(`${by}/${kind}/${address}/tcp/${port}`, origin, expected);
 }
 
-/** As it stands in a Host header, but for the port. */
+/** Validates a host name as it appears in a Host header, without the port. */
 export function parseHostName(text: string, origin: string): string {
   if (isHostName(text)) return text.toLowerCase();
   throw invalid(origin, text, 'a host name without port, such as skein.example.org');

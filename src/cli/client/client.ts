@@ -1,6 +1,7 @@
 /**
- * Talks to whichever node answers. Every request may be repeated (a write carries its request key), so when a node is
- * lost in the middle the next one is asked; an event stream goes on elsewhere after the last event seen.
+ * The HTTP client of the command line. Every request can be retried (a write carries its request
+ * key), so when a node fails mid-request the client tries the next one. An event stream resumes on
+ * the next node after the last event received.
  */
 import { randomUUID } from 'node:crypto';
 import {
@@ -21,17 +22,32 @@ import { RESPONSE_BYTES_MAX } from '../limits.ts';
 import { SseParser, type SseEvent } from './sse-parser.ts';
 
 export interface ClientInit {
-  /** Asked again for each round of tries. */
+  /** Returns the nodes to try. It is called again for each round of attempts. */
   readonly endpoints: () => readonly Endpoint[];
-  /** One try to read. @default 15 s */
+  /**
+   * Timeout of one read attempt.
+   * @default 15 s
+   */
   readonly requestMs?: number;
-  /** One try to write: longer than a node looks for a leader (30 s), whose own words say more than our silence. @default 35 s */
+  /**
+   * Timeout of one write attempt. It exceeds the 30 s that a node waits for a leader, because the
+   * node's error is more informative than a timeout.
+   * @default 35 s
+   */
   readonly writeMs?: number;
-  /** How long a node that answers "no leader now" is asked again. @default 10 s */
+  /**
+   * How long to retry a request while the node reports that there is no leader.
+   * @default 10 s
+   */
   readonly patienceMs?: number;
-  /** How long an event stream looks for a node before it gives up. @default 30 s */
+  /**
+   * How long a stream or file transfer tries to reconnect before it fails.
+   * @default 30 s
+   */
   readonly reconnectMs?: number;
-  /** Told when the node that answers is cut off, and so how old its answer is. */
+  /**
+   * Called with the age of the data when a response comes from a node that cannot reach a quorum.
+   */
   readonly stale?: (ageMs: number) => void;
 }
 
@@ -43,7 +59,10 @@ interface UploadState<T> {
 
 export interface Call {
   readonly body?: unknown;
-  /** Instead of `body`: the bytes of a file, for each node that takes the connection. */
+  /**
+   * Opens a file to send instead of `body`. It is called once for each node that accepts the
+   * connection.
+   */
   readonly bytes?: () => Readable;
   readonly headers?: Readonly<Record<string, string>>;
   readonly signal?: AbortSignal | undefined;
@@ -59,16 +78,16 @@ const PATIENCE_MS = 10_000;
 /** How long a request is repeated when the node refuses it because it is busy with other submissions. */
 const BUSY_PATIENCE_MS = 300_000;
 const RECONNECT_MS = 30_000;
-/** Streams send a comment every 15 s; a longer silence means that the node is gone. */
+/** Streams send a keepalive comment every 15 s, so a longer silence means that the node is gone. */
 const SILENCE_MS = 40_000;
 const RETRY_MS = 250;
 
-/** A node did not answer in time. */
+/** A node did not respond within the timeout. */
 class Silence extends Error {}
 
 export class Client {
   readonly #init: ClientInit;
-  /** Where the last answer came from; tried first. */
+  /** The endpoint that responded last, which is tried first. */
   #last = '';
 
   constructor(init: ClientInit) {
@@ -83,12 +102,18 @@ export class Client {
     return this.#patiently<T>('POST', path, call);
   }
 
-  /** Sends what can be read once to the first node that takes connections. @throws SkeinError API_UNREACHABLE when the connection breaks */
+  /**
+   * Uploads a stream that can be read only once to the first node that accepts the connection.
+   * @throws SkeinError API_UNREACHABLE if the connection breaks
+   */
   async upload<T>(path: string, bytes: Readable): Promise<T> {
     return this.#sent<T>(path, () => bytes);
   }
 
-  /** The same of bytes that can be sent again. @param wrap what is read of them. */
+  /**
+   * Uploads a buffer, and retries from the start if the connection breaks.
+   * @param wrap Wraps the stream of each attempt, for example to measure progress.
+   */
   async uploadBytes<T>(
     path: string,
     bytes: Uint8Array,
@@ -107,8 +132,9 @@ export class Client {
   }
 
   /**
-   * Sends a file, and when the connection breaks the rest of it. @param open the file from a byte on; what goes wrong with it is a SkeinError.
-   * @param resumed told where it goes on.
+   * Uploads a file, and resumes the upload if the connection breaks.
+   * @param open Opens the file at a byte offset. It must report read errors as a SkeinError.
+   * @param resumed Called with the offset at which the upload resumes.
    */
   async uploadFile<T>(
     path: string,
@@ -130,7 +156,7 @@ export class Client {
           await pause(RETRY_MS);
           const state = await this.#uploadState<T>(key);
           if (state !== undefined && state.stored !== null) return state.stored;
-          // As long as more comes each time there is no end to patience.
+          // Extend the deadline as long as each attempt makes progress.
           if (state !== undefined && (state.received > most || state.finishing))
             end = Date.now() + this.#reconnectMs;
           most = Math.max(most, state?.received ?? 0);
@@ -148,12 +174,12 @@ export class Client {
     return this.#init.reconnectMs ?? RECONNECT_MS;
   }
 
-  /** @returns undefined when no node can say it now. */
+  /** Returns the progress of a resumable upload, or undefined if no node is reachable. */
   async #uploadState<T>(key: string): Promise<UploadState<T> | undefined> {
     try {
       return await this.get<UploadState<T>>(`/api/v1/uploads/${key}`);
     } catch (error) {
-      // Another node, or the same one started anew.
+      // The upload is unknown here: this is another node, or the node has restarted.
       if (isSkeinError(error, 'BLOB_NOT_FOUND'))
         return { received: 0, finishing: false, stored: null };
       if (isTransient(error)) return undefined;
@@ -168,8 +194,8 @@ export class Client {
   }
 
   /**
-   * The bytes of an answer. When the connection breaks any node gives the rest of a file; another answer, and a file that
-   * nobody gives any more, ends in an error (API_UNREACHABLE).
+   * Streams a response body. If the connection breaks during a GET, the download resumes on any
+   * node. A broken POST, or a file that no node serves any more, fails with API_UNREACHABLE.
    */
   async download(
     path: string,
@@ -194,7 +220,8 @@ export class Client {
     let received = 0;
     let end = Date.now() + this.#reconnectMs;
     while (response !== undefined) {
-      // Versions that give no parts begin anew.
+      // Older nodes ignore the Range header and send the whole file, so skip the bytes already
+      // received.
       let known = response.statusCode === 200 ? received : 0;
       try {
         for await (const bytes of untilItBreaks(response)) {
@@ -212,7 +239,7 @@ export class Client {
     }
   }
 
-  /** @returns undefined when there is no more. */
+  /** Requests the remainder of a broken download. Returns undefined if no bytes remain. */
   async #rest(
     path: string,
     received: number,
@@ -246,8 +273,9 @@ export class Client {
   }
 
   /**
-   * Events of a stream for ever, or until it says `final` or the signal ends it.
-   * @param after events up to this sequence are not wanted again.
+   * Yields the events of a stream, reconnecting as needed, until the `final` event arrives or the
+   * signal aborts.
+   * @param after Events up to and including this sequence number are skipped.
    */
   async *events(
     path: string,
@@ -264,11 +292,11 @@ export class Client {
           yield event;
           if (event.event === 'final') return;
         }
-        // It was connected until now, however long there was nothing to say.
+        // The stream was connected until now, even if it carried no events for a long time.
         lostSince = Date.now();
       } catch (error) {
         if (signal.aborted) return;
-        // A node that has just joined may not have heard of the run yet.
+        // A node that has just joined may not have the run yet.
         const passing = isTransient(error) || isSkeinError(error, 'RUN_NOT_FOUND');
         if (!passing || Date.now() - lostSince > this.#reconnectMs) throw error;
       }
@@ -294,7 +322,7 @@ export class Client {
         yield* parser.push(decoder.write(chunk));
     } catch (error) {
       if (isSkeinError(error)) throw error;
-      // The connection broke: what was whole has been given, the rest comes from the next node.
+      // The connection broke. All complete events were yielded, and the next node sends the rest.
     } finally {
       response.destroy();
     }
@@ -322,7 +350,10 @@ export class Client {
     }
   }
 
-  /** @throws SkeinError API_UNREACHABLE when none answers. */
+  /**
+   * Sends the request to each endpoint in turn until one responds.
+   * @throws SkeinError API_UNREACHABLE if none does
+   */
   async #anyEndpoint(method: string, path: string, call: Call): Promise<IncomingMessage> {
     const endpoints = this.#init
       .endpoints()
@@ -343,7 +374,7 @@ export class Client {
         return response;
       } catch (error) {
         call.signal?.throwIfAborted();
-        // A part of it was sent already, or it cannot be read.
+        // Another node cannot be tried: the upload was partly sent, or its source cannot be read.
         if (isSkeinError(error)) throw error;
         starting ||= isClosed(error);
         failures.push(`${endpoint.shown}: ${reasonOf(error)}`);
@@ -380,7 +411,7 @@ export class Client {
             { ...options, path, socketPath: endpoint.socketPath, host: 'localhost', agent: false },
             resolve,
           )
-        : // Not by way of a URL, where `..` would be the folder above.
+        : // The path is passed separately, because URL parsing would resolve a `..` segment.
           (endpoint.url.protocol === 'https:' ? httpsRequest : httpRequest)(
             endpoint.url,
             { ...options, path: endpoint.url.pathname.replace(/\/$/, '') + path, agent: false },
@@ -395,9 +426,10 @@ export class Client {
     const { bytes } = call;
     if (bytes === undefined) request.on('error', reject).end(body);
     const isOurTurn = bytes === undefined ? () => false : sendBytes(request, bytes, reject);
-    // While what has come waits for its reader, or nothing is there to be sent, it is not the node that is silent.
+    // An idle socket is not the node's fault while received data is still unread or the upload is
+    // waiting for input.
     request.setTimeout(patience);
-    // The request itself hears of the first silence only.
+    // Listen on the socket, because the request emits only the first timeout.
     request.once('socket', (socket) => {
       socket.on('timeout', () => {
         if (isOurTurn() || (response?.readableLength ?? 0) > 0) socket.setTimeout(patience);
@@ -409,8 +441,10 @@ export class Client {
 }
 
 /**
- * Not before the connection is there: another node is tried with all of the bytes.
- * @returns says whether everything so far was taken and more is to come, from stdin for instance.
+ * Sends the request body once the socket has connected, so that a failed connection leaves the
+ * stream unread for the next node.
+ * @returns A function that reports whether the upload is waiting for more input, for example from
+ * stdin.
  */
 function sendBytes(
   request: ClientRequest,
@@ -442,7 +476,7 @@ function sendBytes(
   return () => sending && !sent && request.writableLength === 0;
 }
 
-/** Another node, or the same one in a moment, may do better. */
+/** Whether a retry may succeed, on another node or on the same one a moment later. */
 export function isTransient(error: unknown): boolean {
   return (
     isSkeinError(error) &&
@@ -457,13 +491,13 @@ export function isTransient(error: unknown): boolean {
   );
 }
 
-/** A write that failed with this error may have been recorded. */
+/** Whether a write that failed with this error may still have been recorded. */
 export function isOutcomeUnknown(error: unknown): boolean {
   if (!isSkeinError(error) || error.code === 'VERSION_MISMATCH') return false;
   return isTransient(error) && (!isUnreached(error) || error.data['mayBeDelivered'] === true);
 }
 
-/** Nobody took the connection. */
+/** Whether the request failed because no node accepted the connection. */
 function isUnreached(error: unknown): boolean {
   return isSkeinError(error, 'API_UNREACHABLE') && error.data['answered'] !== true;
 }
@@ -520,7 +554,7 @@ async function readJson(response: IncomingMessage): Promise<unknown> {
   }
 }
 
-/** A problem document → the error it stands for. */
+/** Converts an error response (an RFC 9457 problem document) into a SkeinError. */
 async function failure(response: IncomingMessage): Promise<SkeinError> {
   const problem = (await readJson(response)) as Readonly<Record<string, unknown>> | null;
   const { code, detail, hint, problems, retryable } = problem ?? {};
@@ -540,7 +574,9 @@ async function failure(response: IncomingMessage): Promise<SkeinError> {
   );
 }
 
-/** Somebody took the connection and dropped it: a node that starts or stops does that. */
+/**
+ * Whether the connection was accepted and then dropped, as happens while a node starts or stops.
+ */
 function isClosed(error: unknown): boolean {
   const { code } = (error ?? {}) as { code?: string };
   return code === 'EPIPE' || code === 'ECONNRESET';

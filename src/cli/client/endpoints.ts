@@ -1,4 +1,4 @@
-/** Which nodes the CLI may talk to, best first. */
+/** Finds the nodes that the command line can connect to, in order of preference. */
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { SkeinError } from '../../errors.ts';
@@ -9,26 +9,32 @@ import type { CliIo } from '../io.ts';
 import { ENDPOINTS_MAX } from '../limits.ts';
 
 export interface Endpoint {
-  /** As said to people. */
+  /** The name of the endpoint in messages. */
   readonly shown: string;
   readonly socketPath?: string;
-  /** Why nothing may be sent there. @default '' */
+  /**
+   * The reason why this endpoint must not be used, or '' if it is usable.
+   * @default ''
+   */
   readonly problem?: string;
   readonly url?: URL;
-  /** To be sent there; '' = none is known, or none is needed. @default '' */
+  /**
+   * The bearer token for this endpoint, or '' if none is known or needed.
+   * @default ''
+   */
   readonly token?: string;
 }
 
 export interface EndpointFlags {
-  /** `--api URL`, repeatable. */
+  /** The values of `--api URL`, which is repeatable. */
   readonly api?: readonly string[];
-  /** `--data-dir DIR` */
+  /** The value of `--data-dir DIR`. */
   readonly dataDir?: string;
 }
 
 /**
- * What was named on the command line, and nothing else; otherwise the sockets of all local nodes, then SKEIN_API.
- * Called again for each connection, since nodes come and go.
+ * Returns the endpoints named on the command line or, if there are none, the sockets of all local
+ * nodes followed by SKEIN_API. It is called for each connection, because nodes start and stop.
  * @throws SkeinError OPTION_INVALID
  */
 export function findEndpoints(flags: EndpointFlags, io: Pick<CliIo, 'env' | 'cwd'>): Endpoint[] {

@@ -1,4 +1,4 @@
-/** Follows a run to its end: `run`, `runs watch`. */
+/** Follows a run until it finishes, for `skein run` and `skein runs watch`. */
 import { unreachable } from '../../core/lib/assert.ts';
 import { SkeinError } from '../../errors.ts';
 import type { RunExplanationJson } from '../../io/http/views/queue.ts';
@@ -19,15 +19,24 @@ import { sendWrite } from './write.ts';
 
 export interface FollowOptions {
   readonly format: Format;
-  /** Stop following after this long (exit 124); undefined = never. The run goes on. */
+  /**
+   * Stops following after this long, with exit code 124. The run continues. Undefined means no
+   * timeout.
+   */
   readonly timeoutMs?: number | undefined;
-  /** Stop when nothing could be placed for this long (exit 5); undefined = wait. */
+  /**
+   * Stops following, with exit code 5, when no module could be scheduled for this long. Undefined
+   * means no timeout.
+   */
   readonly placeTimeoutMs?: number | undefined;
-  /** What its modules print is shown too. */
+  /** Whether to stream the output of the modules as well. */
   readonly logs?: boolean | undefined;
 }
 
-/** @throws SkeinError OPTION_INVALID: `--logs` where there is no place for them. */
+/**
+ * Checks that `--logs` is compatible with `--detach` and `--output`.
+ * @throws SkeinError OPTION_INVALID
+ */
 export function checkLogs({
   logs = false,
   detach = false,
@@ -52,13 +61,16 @@ export function checkLogs({
 
 /** A second Ctrl-C within this time cancels the run. */
 const CANCEL_WINDOW_MS = 2000;
-/** Nothing runs though something could: after this long it is asked why. */
+/** How often to check for a stalled run, which has ready modules but no running ones. */
 const PLACEMENT_CHECK_MS = 3000;
 const REASONS_SHOWN_MAX = 3;
-/** Between two questions how far the run is. */
+/** The interval between requests for the run's progress. */
 const PROGRESS_CHECK_MS = 2000;
 
-/** `key` changes with the reason; the text also with each second that it lasts. */
+/**
+ * The reason why a run is stalled. `key` changes only with the cause, whereas `text` also contains
+ * the elapsed time.
+ */
 interface Why {
   readonly text: string;
   readonly key: string;
@@ -66,7 +78,10 @@ interface Why {
 
 const nothing: Why = { text: '', key: 'nothing' };
 
-/** What waits long is asked for less often: the leader has to look at the whole run. */
+/**
+ * Whether this check should request an explanation. Requests slow down over time, because the
+ * leader examines the whole run for each.
+ */
 function isDue(check: number): boolean {
   return check <= 2 || check % 4 === 0;
 }
@@ -99,10 +114,10 @@ class Follower {
   readonly #options: FollowOptions;
   readonly #tracker: RunTracker;
   readonly #printer: FollowPrinter;
-  /** Undefined: what modules print is not shown. */
+  /** Streams the output of the modules. It is undefined without `--logs`. */
   readonly #logs: Crowd | undefined;
   readonly #over = new AbortController();
-  /** Whether Ctrl-C was pressed again in time. */
+  /** Resolves to true if Ctrl-C is pressed a second time within `CANCEL_WINDOW_MS`. */
   readonly #again = Promise.withResolvers<boolean>();
   #ending: Ending = 'final';
   #final: RunJson | undefined;
@@ -110,7 +125,7 @@ class Follower {
   #why: Why = nothing;
   #paused = false;
   #asking = false;
-  /** Why nothing is executed is being asked. */
+  /** Whether a request to explain the stalled run is in flight. */
   #checking = false;
   #idleChecks = 0;
 
@@ -157,7 +172,8 @@ class Follower {
       : undefined;
     try {
       this.#printer.begin(this.#view, this.#tracker);
-      // For another run: that need not be found out first.
+      // The run is already known to be waiting for another run, so show the reason without the
+      // usual delay.
       if ((this.#view.concurrency?.waitsFor ?? '') !== '')
         void this.#checkPlacement(ended('unplaced'));
       await this.#consume();
@@ -186,7 +202,9 @@ class Follower {
       this.#printer.changed(transition, undefined);
   }
 
-  /** To their ends. What cannot be read of them changes nothing of how the run ended. */
+  /**
+   * Reads the remaining module output. A read error is printed but does not change the exit code.
+   */
   async #readLogs(): Promise<void> {
     if (this.#over.signal.aborted) return;
     await this.#logs?.ended(this.#final).catch((error: unknown) => printError(this.#io, error));
@@ -205,7 +223,8 @@ class Follower {
 
   #takeRunEvent(event: RunEventJson): void {
     const paused = event.phase === 'paused';
-    // Whoever goes on at another node is told first that the run was submitted.
+    // After a reconnect, the new node replays the submission event first. That event must not count
+    // as a resume.
     if (paused !== this.#paused && (paused || event.at !== this.#view.submittedAt)) {
       this.#paused = paused;
       this.#printer.paused(paused, event.note);
@@ -213,7 +232,10 @@ class Follower {
     this.#printer.runEvent(event);
   }
 
-  /** Nothing depends on it: whoever cannot answer is asked again. */
+  /**
+   * Fetches the run's progress. Errors are ignored, because progress is only informational and is
+   * polled again.
+   */
   async #askProgress(): Promise<void> {
     if (this.#tracker.counts.running === 0 || this.#asking) return;
     this.#asking = true;
@@ -224,7 +246,7 @@ class Follower {
         }),
       );
     } catch {
-      // As before.
+      // Keep showing the previous progress.
     } finally {
       this.#asking = false;
     }
@@ -249,7 +271,7 @@ class Follower {
     if (Date.now() - this.#idleSince >= placeTimeoutMs) unplaced();
   }
 
-  /** Why the ready modules wait, as the node says. */
+  /** Requests the reasons why the ready modules are not running. */
   async #reasons(): Promise<Why> {
     const { groups } = await this.#client.get<RunExplanationJson>(`${this.#path}/explain`, {
       signal: this.#over.signal,
@@ -278,7 +300,7 @@ class Follower {
   async #finish(): Promise<ExitCode> {
     const { shortId } = this.#view;
     const watchCommand = `skein runs watch ${shortId}`;
-    // While the rest of its logs was read it had ended already.
+    // The run has finished; the timeout or interrupt only cut short the reading of its logs.
     if (this.#final !== undefined)
       return this.#ending === 'interrupt' ? exitCodes.interrupted : this.#summary();
     switch (this.#ending) {

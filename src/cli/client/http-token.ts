@@ -1,6 +1,7 @@
 /**
- * The token that the command line sends over TCP: SKEIN_HTTP_TOKEN, to whoever was named. Otherwise that of the user's
- * own nodes, which does not leave this machine, and does not go to a port where another user listens.
+ * Returns the bearer token for a URL. SKEIN_HTTP_TOKEN is sent to any URL. Without it, the token of
+ * the user's own nodes is used, but only for a URL on this host and never for a port on which
+ * another user listens.
  */
 import { hostname, networkInterfaces } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -22,7 +23,10 @@ export function httpTokenFor(url: URL, env: CliIo['env']): string {
   return '';
 }
 
-/** Most nodes of this machine need none, so a file that cannot be read is no error here. */
+/**
+ * Returns the token in a file, or '' if it is unreadable. That is not an error, because most local
+ * nodes need no token.
+ */
 function tokenIn(file: string): string {
   try {
     return readHttpToken(file) ?? '';
@@ -46,7 +50,7 @@ function isTakenByOthers(url: URL): boolean {
   return listeningUsers(port).some((uid) => uid !== own && uid !== 0);
 }
 
-/** Where nodes of this user keep their token, the likeliest first. */
+/** Returns the paths where this user's nodes may store their token, most likely first. */
 function usualFiles(env: CliIo['env']): string[] {
   const set = (name: string): string | undefined => (env[name] === '' ? undefined : env[name]);
   const folder = set('SKEIN_DATA_DIR');

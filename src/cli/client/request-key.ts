@@ -1,6 +1,9 @@
 import { randomBytes } from 'node:crypto';
 
-/** A new UUIDv7 (RFC 9562): time first, so that a node can tell a key that is too old for its table. */
+/**
+ * Returns a new UUIDv7 (RFC 9562). It starts with a timestamp, so a node can detect a key that is
+ * older than its deduplication table.
+ */
 export function newRequestKey(now: number): string {
   const bytes = randomBytes(16);
   bytes.writeUIntBE(now, 0, 6);

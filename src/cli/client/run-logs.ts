@@ -1,4 +1,4 @@
-/** What the modules of a run print, several at the same time: for `logs` and for whoever follows a run. */
+/** Streams the output of several modules of a run concurrently, for `skein logs` and `--logs`. */
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { LogEventJson, RunEventJson } from '../../io/http/views/events.ts';
 import type { ModuleJson, RunJson } from '../../io/http/views/runs.ts';
@@ -9,18 +9,18 @@ import { LOG_STREAMS_MAX } from '../limits.ts';
 import { logColours, LogLines } from '../output/log-lines.ts';
 import { printData } from '../output/output.ts';
 
-/** Prints one event of one module. */
+/** Prints one log event of a module. */
 export type Print = (module: string, event: LogEventJson) => void;
 
 export interface LogReading {
-  /** Goes on until the module is final. */
+  /** Whether to keep streaming until the module has finished. */
   readonly follow: boolean;
-  /** Only this one. */
+  /** Limits the output to this attempt. */
   readonly attempt?: number | undefined;
   readonly signal: AbortSignal;
 }
 
-/** The streams of modules of one run. */
+/** Reads the log streams of the modules of one run. */
 export class LogReader {
   readonly #client: Client;
   readonly #path: string;
@@ -34,7 +34,10 @@ export class LogReader {
     this.#signal = signal;
   }
 
-  /** @returns how the module stands at the end; undefined when the reader was stopped before. */
+  /**
+   * Prints a module's log.
+   * @returns The `end` event, which has the module's phase, or undefined if reading was aborted.
+   */
   async read(
     module: string,
     print: Print,
@@ -52,24 +55,32 @@ export class LogReader {
   }
 }
 
-/** The events of the API, each with its module. */
+/** Returns a printer that writes each log event as a JSON line, with the module name added. */
 export function jsonLines(io: CliIo): Print {
   return (module, event) => printData(io, 'jsonl', { module, ...event });
 }
 
-/** Who hears of items while they come. */
+/**
+ * Looks up the display names of modules, including `foreach` items that appear while the run is in
+ * progress.
+ */
 interface Titles {
   titleOf(module: string): string;
 }
 
-/** A colour for each module, in the order of the file. @param tail of what is there already only the last lines. */
+/**
+ * Returns a printer that prefixes each line with its module's name. Colours are assigned in
+ * pipeline order.
+ * @param tail The number of lines to show of the output that already exists.
+ */
 export function namedLines(
   io: CliIo,
   view: RunJson,
   { tail, titles }: { readonly tail?: number | undefined; readonly titles?: Titles } = {},
 ): Print {
   const known = new Map(view.moduleList.map((module) => [module.name, titleOf(module)]));
-  // A run may have more modules than a call may have arguments.
+  // `Math.max(...lengths)` would fail, because a run can have more modules than a call can have
+  // arguments.
   const width = [...known.values()].reduce((most, { length }) => Math.max(most, length), 0);
   const positions = new Map(view.moduleList.map(({ name }, position) => [name, position]));
   const all = new Map<string, LogLines>();
@@ -91,7 +102,7 @@ export function namedLines(
   };
 }
 
-/** Modules of which there is something to read, in the order in which they began. */
+/** Returns the names of the modules that have a log, ordered by start time. */
 export function modulesWithLogs({ moduleList }: RunJson): string[] {
   return moduleList
     .filter(hasLog)
@@ -99,9 +110,12 @@ export function modulesWithLogs({ moduleList }: RunJson): string[] {
     .map(({ name }) => name);
 }
 
-/** Something was printed, or is being printed, or was lost. */
+/**
+ * Whether the module is running, has printed output, or has an earlier execution whose log may be
+ * lost.
+ */
 function hasLog({ items, phase, tail, log, earlierExecutions }: ModuleJson): boolean {
-  // A module with `foreach` prints nothing: its items do.
+  // A `foreach` module has no log of its own; only its items do.
   if (items !== null) return false;
   return (
     phase === 'running' ||
@@ -116,7 +130,7 @@ function byStart(a: ModuleJson, b: ModuleJson): number {
   return (a.startedAt ?? '').localeCompare(b.startedAt ?? '');
 }
 
-/** The same error, with the module in front. */
+/** Returns the error with the module's name added to its message. */
 export function ofModule(module: string, error: unknown): unknown {
   return isSkeinError(error)
     ? new SkeinError(error.code, `the log of ${module}: ${error.message}`, error.data, {
@@ -125,7 +139,7 @@ export function ofModule(module: string, error: unknown): unknown {
     : error;
 }
 
-/** Modules that are followed at the same time, a bounded number; others wait for their turn. */
+/** Follows the logs of up to `LOG_STREAMS_MAX` modules concurrently, and queues the others. */
 export class Crowd {
   readonly #reader: LogReader;
   readonly #print: Print;
@@ -141,7 +155,7 @@ export class Crowd {
 
   heard({ module, phase, printed, attempt, items }: RunEventJson): void {
     if (items !== null) return;
-    // Of what ended before it was heard to begin, and said nothing, there is nothing to ask.
+    // A module that finished on its first attempt without printing anything has no log to request.
     if (phase === 'running' || phase === 'claimed' || printed || attempt > 1) this.#add(module);
   }
 
@@ -152,7 +166,10 @@ export class Crowd {
     this.#fill();
   }
 
-  /** Those of which no event was heard; all have been read when this resolves. Rejects with the first error, after all. */
+  /**
+   * Adds the modules that no event announced, and waits until every log has been read. Then rejects
+   * with the first error, if any.
+   */
   async ended(final: RunJson | undefined): Promise<void> {
     for (const name of final === undefined ? [] : modulesWithLogs(final)) this.#add(name);
     while (this.#reading.size > 0) await Promise.all(this.#reading);

@@ -1,20 +1,26 @@
-/** Server-sent events as the WHATWG says, chunk by chunk, within bounds. */
+/**
+ * An incremental parser for server-sent events (WHATWG HTML standard), with a limit on the size of
+ * an event.
+ */
 import { SkeinError } from '../../errors.ts';
 import { SSE_EVENT_LENGTH_MAX } from '../limits.ts';
 
 export interface SseEvent {
-  /** `message` when the stream names none. */
+  /** The event type, or `message` if the stream gives none. */
   readonly event: string;
   readonly data: string;
-  /** Last id seen so far, '' if none. */
+  /** The most recent event ID in the stream, or '' if there was none. */
   readonly id: string;
 }
 
 export class SseParser {
-  /** Asked for by the stream, ms; undefined = not said. */
+  /** The reconnection delay that the stream requested with `retry:`, if any. */
   retryMs: number | undefined;
   readonly #lengthMax: number;
-  /** Start of a line whose end has not come, in pieces, so that a long one is not copied per chunk. */
+  /**
+   * The parts of the current incomplete line. They are joined only once, so a long line is not
+   * copied for each chunk.
+   */
   #pieces: string[] = [];
   #afterReturn = false;
   #atStart = true;
@@ -28,8 +34,9 @@ export class SseParser {
   }
 
   /**
-   * @returns the events that this chunk completed.
-   * @throws SkeinError API_UNREACHABLE when an event passes the bound: whatever this is, it is no node.
+   * Parses a chunk and returns the events that it completes.
+   * @throws SkeinError API_UNREACHABLE if an event exceeds the size limit, which means that the
+   * server is not a Skein node
    */
   push(chunk: string): SseEvent[] {
     const events: SseEvent[] = [];
@@ -38,7 +45,7 @@ export class SseParser {
       this.#atStart = false;
       if (text.startsWith('\uFEFF')) text = text.slice(1);
     }
-    // A chunk may end between CR and LF, which together are one line end.
+    // A chunk may end between CR and LF, which together form one line ending.
     if (this.#afterReturn && text !== '') {
       this.#afterReturn = false;
       if (text.startsWith('\n')) text = text.slice(1);

@@ -1,6 +1,7 @@
 /**
- * What a follower knows of a run. Events may come twice, or as a present state after a gap (another node answers now),
- * so the tracker compares each with what it knows and reports only what is new.
+ * The client's view of a run that it follows. After a reconnect, events may be repeated or may skip
+ * ahead to the current state, so the tracker compares each event with its own state and reports
+ * only changes.
  */
 import type { RunEventJson, RunProgressJson } from '../../io/http/views/events.ts';
 import type { ModuleJson, RunJson } from '../../io/http/views/runs.ts';
@@ -10,22 +11,22 @@ type Phase = ModuleJson['phase'];
 
 export interface TrackedModule {
   readonly name: string;
-  /** As people call it: `test (linux, 3.10)`. */
+  /** The display name, such as `test (linux, 3.10)`. */
   readonly title: string;
   readonly phase: Phase;
   readonly node: string;
   readonly attempt: number;
   readonly fence: number;
-  /** Wall ms of the claim; 0 = never. */
+  /** When the module was claimed, in Unix milliseconds, or 0 if it never was. */
   readonly startedAt: number;
   readonly durationMs: number;
   readonly note: string;
-  /** Of the newest event that spoke of it. */
+  /** The sequence number of the latest event for this module. */
   readonly sequence: number;
 }
 
 export interface Transition {
-  /** Wall ms. */
+  /** The time of the transition, in Unix milliseconds. */
   readonly at: number;
   readonly before: Phase;
   readonly module: TrackedModule;
@@ -33,7 +34,7 @@ export interface Transition {
 
 export interface Counts {
   readonly total: number;
-  /** Final, however they ended. */
+  /** The number of finished modules, whatever their outcome. */
   readonly done: number;
   readonly running: number;
   readonly ready: number;
@@ -46,21 +47,27 @@ export class RunTracker {
   readonly runId: string;
   readonly submittedAt: number;
   readonly #modules = new Map<string, TrackedModule>();
-  /** By name, in the order in which they started. */
+  /** The running modules by name, in start order. */
   readonly #running = new Map<string, TrackedModule>();
   readonly #nodes = new Set<string>();
-  /** Modules with `foreach` whose list is known; of these those whose items stand for them. */
+  /**
+   * The `foreach` modules whose list is known. Those with at least one item are also in `#hidden`:
+   * their items are counted instead.
+   */
   readonly #expanded = new Set<string>();
   readonly #hidden = new Set<string>();
   #counts = { done: 0, ready: 0, waiting: 0 };
   #etaMs: number | undefined;
   #told: ReadonlyMap<string, RunProgressJson['modules'][number]> = new Map();
 
-  /** Starts before the first event: every module waits or is ready, whatever `view` says of it, so that nothing is left unsaid. */
+  /**
+   * Starts with every module waiting or ready, regardless of its phase in `view`, so that all
+   * transitions are reported.
+   */
   constructor(view: RunJson) {
     this.runId = view.runId;
     this.submittedAt = timeOf(view.submittedAt);
-    // Items come with the event that says so.
+    // Items are added later, by the event that announces them.
     for (const { name, needs, item } of view.moduleList)
       if (item === null) this.#add(name, needs.length === 0 ? 'ready' : 'waiting');
   }
@@ -81,7 +88,10 @@ export class RunTracker {
     this.#counts[phase]++;
   }
 
-  /** A module with `foreach` is not counted beside its items, and they come once. */
+  /**
+   * Adds the items of a `foreach` module, once. From then on the items are counted instead of the
+   * module.
+   */
   #expand(known: TrackedModule, items: number): void {
     if (this.#expanded.has(known.name)) return;
     this.#expanded.add(known.name);
@@ -102,18 +112,20 @@ export class RunTracker {
     };
   }
 
-  /** What was heard last of how far it is. */
+  /** Records the latest progress report. */
   heard({ etaMs, modules }: RunProgressJson): void {
     this.#etaMs = etaMs ?? undefined;
     this.#told = new Map(modules.map((told) => [told.module, told]));
   }
 
-  /** Until the run ends, ms; undefined = nobody knows. */
+  /** The estimated time until the run finishes, or undefined if there is no estimate. */
   get etaMs(): number | undefined {
     return this.#etaMs;
   }
 
-  /** Done modules, and the shares of running ones that say how far they are, of all. */
+  /**
+   * The completed fraction of the run. Running modules count with the fraction that they report.
+   */
   get share(): number {
     const { total, done } = this.counts;
     let parts = 0;
@@ -122,7 +134,7 @@ export class RunTracker {
     return total === 0 ? 1 : (done + parts) / total;
   }
 
-  /** Of one that runs. */
+  /** Returns the latest progress report of a running module. */
   progressOf(module: string): RunProgressJson['modules'][number] | undefined {
     return this.#told.get(module);
   }
@@ -131,12 +143,15 @@ export class RunTracker {
     return [...this.#running.values()];
   }
 
-  /** Nodes that have executed something so far. */
+  /** The number of nodes that have run a module of this run so far. */
   get nodeCount(): number {
     return this.#nodes.size;
   }
 
-  /** @returns what changed, or undefined if that was known or is older than what is known. */
+  /**
+   * Applies an event.
+   * @returns The transition, or undefined if the event is a duplicate or out of date.
+   */
   apply(event: RunEventJson): Transition | undefined {
     if (event.type !== 'module') return undefined;
     const known = this.#modules.get(event.module);
@@ -145,7 +160,8 @@ export class RunTracker {
     const { fence, attempt, node, durationMs, note, sequence } = event;
     const at = timeOf(event.at);
     const phase = event.phase as Phase;
-    // Whoever comes late hears of a module that runs already: the event says since when.
+    // A client that attaches late first sees the module as already running. The event then carries
+    // its start time.
     const isNew = isRunning(phase) && !(isRunning(known.phase) && fence === known.fence);
     const startedAt = isNew ? at : known.startedAt;
     return this.#move(
@@ -166,7 +182,10 @@ export class RunTracker {
     );
   }
 
-  /** What the whole run says and no event has said, e.g. because events were lost with a node. */
+  /**
+   * Returns the transitions that the full run view implies but no event reported, for example
+   * because events were lost with a node.
+   */
   reconcile(view: RunJson): Transition[] {
     for (const { name, items } of view.moduleList) {
       const known = this.#modules.get(name);

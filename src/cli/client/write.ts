@@ -16,13 +16,16 @@ export interface WriteFlags extends EndpointFlags {
 
 interface Write {
   readonly body?: unknown;
-  /** @default a new one */
+  /**
+   * The idempotency key of the write.
+   * @default a newly generated key
+   */
   readonly requestKey?: string | undefined;
   /** What the user should repeat if the outcome is unknown. @default 'the command' */
   readonly command?: string;
 }
 
-/** Adds the options of a verb that calls `sendWrite`. */
+/** Adds the options that every command using `sendWrite` needs. */
 export function withWrite(command: Command): Command {
   return withNode(
     command.addOption(
@@ -31,7 +34,7 @@ export function withWrite(command: Command): Command {
   );
 }
 
-/** Prints the node's partition warning, if there is one, on stderr. */
+/** Sends a write, and prints the node's partition warning on stderr if there is one. */
 export async function sendWrite<T>(
   io: CliIo,
   client: Client,

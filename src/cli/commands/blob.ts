@@ -1,4 +1,4 @@
-/** `skein blob put|get|ls|verify|pin|unpin|gc|rm`: files by what they hold. */
+/** `skein blob put|get|ls|verify|pin|unpin|gc|rm`: manages content-addressed files. */
 import path from 'node:path';
 import { Readable } from 'node:stream';
 import type { Command } from 'commander';
@@ -139,7 +139,7 @@ async function get(io: CliIo, cid: string, flags: BlobFlags): Promise<ExitCode> 
   });
 }
 
-/** Asks until the node has it, and says how far it is. */
+/** Polls until the node has fetched the whole blob, and reports the progress through `say`. */
 export async function untilHere(
   say: (text: string) => void,
   client: Client,
@@ -156,7 +156,10 @@ export async function untilHere(
   }
 }
 
-/** The node that this client talks to, as a place for the files of a run. */
+/**
+ * Returns a `BlobDoor` that stores and reads a run's files on the node that `client` is connected
+ * to.
+ */
 export function doorOf(client: Client, meter: UploadMeter): BlobDoor {
   return {
     has: async (cid) => {
@@ -175,7 +178,7 @@ export function doorOf(client: Client, meter: UploadMeter): BlobDoor {
         });
         return lacking as Cid[];
       } catch (error) {
-        // A node of an earlier version cannot say: it is sent everything.
+        // An older node does not have this route, so treat every blob as missing.
         if (isSkeinError(error, 'REQUEST_INVALID')) return cids;
         throw error;
       }
@@ -239,7 +242,7 @@ async function verify(io: CliIo, cids: readonly string[], flags: BlobFlags): Pro
       damaged++;
       line(io.stderr, `${cid} was damaged and is removed from this node`);
     } catch (error) {
-      // The node has removed it since it was listed.
+      // The node removed the blob after it was listed.
       if (named || !isSkeinError(error, 'BLOB_NOT_FOUND')) throw error;
       gone++;
     }

@@ -1,4 +1,4 @@
-/** `skein cache ls|rm`: folders that runs keep for later ones, by key. */
+/** `skein cache ls|rm`: lists and deletes dependency caches. */
 import type { Command } from 'commander';
 import type { CacheListJson } from '../../io/http/routes/caches.ts';
 import type { EndpointFlags } from '../client/endpoints.ts';

@@ -1,4 +1,4 @@
-/** `skein cluster recover`. */
+/** `skein cluster recover`: recovers from a permanent loss of quorum. */
 import type { StatusJson } from '../../io/http/views/cluster.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import type { CliIo } from '../io.ts';

@@ -1,4 +1,4 @@
-/** `skein key show`: the line that another machine needs. */
+/** `skein key show`: prints the command that starts another node with this cluster's key. */
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { SkeinError } from '../../errors.ts';
@@ -28,7 +28,7 @@ function show(io: CliIo, flags: KeyFlags): ExitCode {
     io.cwd,
     flags.keyFile ?? io.env['SKEIN_KEY_FILE'] ?? defaultKeyFile(io.env),
   );
-  // Looking must not make a key: it would be one that no node has.
+  // `loadClusterKey` would generate a missing key, and no node would be using that key.
   if ((fromEnvironment ?? '') === '' && !existsSync(keyFile)) {
     throw new SkeinError('OPTION_INVALID', `There is no cluster key at ${keyFile} yet`, {
       option: 'key-file',

@@ -1,4 +1,4 @@
-/** What `skein log check|recover` do. */
+/** The implementation of `skein log check` and `skein log recover`. */
 import { existsSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { isRunFinal } from '../../core/cell/state/state.ts';
@@ -25,7 +25,7 @@ export interface RecoverFlags {
   readonly force?: boolean;
 }
 
-/** The data directory of a node, and which of its logs is meant. */
+/** A node's data directory, and the log directory in it that the command operates on. */
 interface Place {
   readonly dataDir: string;
   readonly folder: string;
@@ -78,7 +78,11 @@ export async function recover(
 
 type Step = 'none' | 'identity' | 'use' | 'rebuild';
 
-/** @throws SkeinError LOG_DAMAGED when it is for others to mend this log, or nothing can be read. */
+/**
+ * Chooses the recovery step for a log.
+ * @throws SkeinError LOG_DAMAGED if no run is readable, or if other nodes should repair the log
+ * instead
+ */
 function planFor(
   { inspected, salvaged, others, isAlone, folder }: CheckedLog,
   force: boolean,
@@ -142,7 +146,7 @@ async function confirmed(io: CliIo): Promise<boolean> {
   return false;
 }
 
-// ── What a log holds ───────────────────────────────────────────────────────────────────────────────────────────────
+// ── Describing a log ──
 
 function dataOf({ folder, inspected, salvaged, others, cellId }: CheckedLog) {
   const { state, losses, missing } = salvaged;
@@ -187,9 +191,13 @@ function describe(log: CheckedLog): string {
   );
 }
 
-// ── Where it is ────────────────────────────────────────────────────────────────────────────────────────────────────
+// ── Locating a log ──
 
-/** @param dir a data directory, or one of the folders of logs in it. @throws SkeinError OPTION_INVALID */
+/**
+ * Finds the log to operate on.
+ * @param dir A data directory, or a log directory inside one.
+ * @throws SkeinError OPTION_INVALID
+ */
 function placeOf(io: CliIo, dir: string | undefined): Place {
   const named = dir ?? io.env['SKEIN_DATA_DIR'];
   if (named !== undefined && named !== '') {
@@ -210,7 +218,9 @@ function placeOf(io: CliIo, dir: string | undefined): Place {
   );
 }
 
-/** Looking makes no key: '' where there is none. */
+/**
+ * Returns the node ID of a data directory, or '' if it has no node key. It never generates a key.
+ */
 async function nodeOf(dataDir: string): Promise<NodeId> {
   return existsSync(join(dataDir, NODE_KEY_FILE))
     ? (await loadNodeKey(dataDir)).nodeId

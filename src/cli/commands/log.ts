@@ -1,6 +1,6 @@
 /**
- * `skein log check|recover`: the log of a node that does not run, and the way back from a damaged one. What they do is
- * loaded when it is needed: it brings half of a node along.
+ * `skein log check|recover`: inspects and repairs the Raft log of a stopped node. The
+ * implementation is imported on demand, because it depends on much of the node's code.
  */
 import type { CheckFlags, RecoverFlags } from './log-recovery.ts';
 import { outputOption } from '../output/output.ts';

@@ -1,4 +1,4 @@
-/** `skein logs RUN [MODULE]`, `module logs`: what modules printed, and with -f what they print. */
+/** `skein logs` and `skein module logs`: print or follow the output of modules. */
 import { Option, type Command } from 'commander';
 import { RETRY_ATTEMPTS_MAX } from '../../core/cell/spec/limits.ts';
 import type { RunEventJson } from '../../io/http/views/events.ts';
@@ -119,7 +119,7 @@ async function ofOne(
     print(name, event);
   });
   if (end === undefined) return exitCodes.interrupted;
-  // Or nobody could tell it from a module that printed nothing.
+  // Without this note, a module that never ran would look like one that printed nothing.
   if (executions === 0)
     line(
       io.stderr,
@@ -132,7 +132,10 @@ async function ofOne(
     : exitCodes.ok;
 }
 
-/** A module with `foreach` prints nothing itself: who asks for it gets what its items print. @returns its name; undefined for any other. */
+/**
+ * Returns the full name of the `foreach` module that `name` refers to, or undefined for any other
+ * module. Such a module has no log of its own, so the logs of its items are shown.
+ */
 function loopCalled({ moduleList }: RunJson, name: string): string | undefined {
   const own = moduleList.filter(({ item }) => item === null);
   const exact = own.filter((module) => module.name === name);
@@ -144,7 +147,10 @@ function itemsOf(view: RunJson, loop: string): RunJson {
   return { ...view, moduleList: view.moduleList.filter(({ item }) => item?.of === loop) };
 }
 
-/** What cannot be read of one module keeps nobody from the others. */
+/**
+ * Prints the logs of all modules in turn. An unreadable log is reported and does not stop the
+ * others.
+ */
 async function ofRun(
   io: CliIo,
   view: RunJson,
@@ -193,7 +199,10 @@ interface FollowedItems {
   readonly signal: AbortSignal;
 }
 
-/** Until the module that they are items of has ended, which may be long before its run. */
+/**
+ * Follows the items of a `foreach` module until that module finishes, which may be long before the
+ * run does.
+ */
 async function followItems({
   client,
   runId,

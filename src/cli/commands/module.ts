@@ -1,4 +1,7 @@
-/** `skein module list|logs|explain`: the modules of a run, what they print, and why one is not running. */
+/**
+ * `skein module list|logs|explain`: lists a run's modules, prints their output, and explains why
+ * one is not running.
+ */
 import { memoryCell } from '../../core/lib/memory-text.ts';
 import type { ModuleExplanationJson, RunExplanationJson } from '../../io/http/views/queue.ts';
 import type { RunProgressJson } from '../../io/http/views/events.ts';
@@ -49,10 +52,13 @@ export const addModule: AddVerb = (program, context) => {
   );
 };
 
-/** What a running module says of how far it is, and what is known of how long it may still take. */
+/** The progress that a running module reports, and its estimated remaining time. */
 type ModuleProgress = Omit<RunProgressJson['modules'][number], 'module'>;
 
-/** How far a run is; of modules that run and of which something is known, by name. */
+/**
+ * The estimated remaining time of a run, and the progress of its running modules by name. Modules
+ * with unknown progress are omitted.
+ */
 export interface ShownProgress {
   readonly etaMs: number | null;
   readonly modules: ReadonlyMap<string, ModuleProgress>;
@@ -60,7 +66,10 @@ export interface ShownProgress {
 
 const noProgress: ShownProgress = { etaMs: null, modules: new Map() };
 
-/** Progress and descriptions have a column where there are any. */
+/**
+ * Returns the columns of the module table. MEMORY, PROGRESS and DESCRIPTION appear only if a module
+ * has a value for them.
+ */
 export function moduleColumns(
   { modules }: ShownProgress,
   list: readonly ModuleJson[],
@@ -85,7 +94,7 @@ export function moduleColumns(
   );
 }
 
-/** The same for programs. */
+/** Adds a `progress` field to each module, for machine-readable output. */
 export function withProgress(
   list: readonly ModuleJson[],
   { modules }: ShownProgress,
@@ -98,7 +107,7 @@ function shownProgress(progress: ModuleProgress | undefined): string {
   return `${progressWords(progress)}${eta === null ? '' : ` (${estimate(eta)} left)`}`.trim();
 }
 
-/** Nothing is worth an error here. */
+/** Fetches the progress of a run. Errors are ignored, because progress is only informational. */
 export async function progressOfRun(
   client: Client,
   runId: string,
@@ -119,7 +128,7 @@ export async function progressOfRun(
   };
 }
 
-/** How long it took, or has been running. */
+/** Formats how long the module ran, or has been running so far. */
 function durationOf(module: ModuleJson, now: number): string {
   if (isExecuted(module) && module.startedAt !== null) return clock(now - timeOf(module.startedAt));
   return module.durationMs === 0 ? '' : clock(module.durationMs);
@@ -157,13 +166,15 @@ const columns = (now: number): Column<ModuleJson>[] => [
   { head: 'NEEDS', cell: (module) => oneLine(module.needs.join(',')), wide: true },
 ];
 
-/** Those of a failure are marked: they are no result. */
+/**
+ * Lists the module's artifacts. Those of a failed module are marked, because they are not results.
+ */
 function filesCell({ files, phase }: ModuleJson): string {
   const names = oneLine(Object.keys(files).join(','));
   return names === '' || phase === 'succeeded' ? names : `${names} (of a failure)`;
 }
 
-/** Nodes that have its files, those that are away in brackets. */
+/** Lists the nodes that store the module's artifacts, with offline nodes in parentheses. */
 function holders({ files, holders: nodes }: ModuleJson): string {
   if (Object.keys(files).length === 0) return '';
   const there = nodes.some(({ alive }) => alive);

@@ -1,4 +1,4 @@
-/** `skein node list|view|drain|undrain|vouch`. */
+/** `skein node list|view|drain|undrain|vouch`: inspects and manages nodes. */
 import type { Command } from 'commander';
 import type {
   NodeJson,
@@ -56,7 +56,7 @@ function addDrain(command: Command, context: VerbContext, verb: 'drain' | 'undra
   );
 }
 
-/** Only where a node has any. */
+/** This column is shown only if at least one node reports a condition. */
 const troubleColumn: Column<NodeJson> = {
   head: 'TROUBLE',
   cell: ({ troubles = [] }) => oneLine(troubles.map(({ code }) => code).join(',')),
@@ -82,7 +82,7 @@ const columns: Column<NodeJson>[] = [
   { head: 'ID', cell: (node) => node.nodeId, wide: true },
 ];
 
-/** Programs alone: of what Skein itself can do nobody needs to read. */
+/** Lists the external programs on a node. Skein's built-in capabilities are omitted. */
 function toolsText({ tools }: NodeJson['capabilities']): string {
   return pairs(Object.fromEntries(Object.entries(tools).filter(([name]) => !isOwnTool(name))));
 }
@@ -161,7 +161,7 @@ function describe(node: NodeJson, work: NodeWorkJson, now: number): string {
   ].join('\n');
 }
 
-/** Modules of a node shown to people; `-o json` has more. */
+/** The maximum number of running modules that `node view` lists; `-o json` has more. */
 const MODULES_SHOWN_MAX = 20;
 
 async function vouch(io: CliIo, name: string, flags: VouchFlags): Promise<ExitCode> {

@@ -1,6 +1,6 @@
 /**
- * `skein open`: the page of a node in a browser. Where the browser has to log in, it gets a link that is valid once and for a
- * minute.
+ * `skein open`: opens a node's web UI in a browser. If the browser has to log in, it gets a
+ * single-use link that expires after a minute.
  */
 import { spawn } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
@@ -31,7 +31,7 @@ export const addOpen: AddVerb = (program, context) => {
 
 async function open(io: CliIo, flags: OpenFlags): Promise<ExitCode> {
   const link = await clientFor(io, flags).post<LoginLinkJson>('/api/v1/session:link');
-  // A node that was named by its address is reached there, whatever it is called on its own machine.
+  // Prefer the address given with `--api`, because the node's own URLs may not work from this host.
   const urls = flags.api?.[0] === undefined ? link.urls : [new URL(flags.api[0]).origin];
   const [url] = urls;
   if (url === undefined)
@@ -63,7 +63,10 @@ async function open(io: CliIo, flags: OpenFlags): Promise<ExitCode> {
   });
 }
 
-/** What opens an address here; undefined where nobody would see it. */
+/**
+ * Returns the command that opens a URL, or undefined if the user could not see a browser, as over
+ * SSH.
+ */
 function browserOf({ env, stdout }: CliIo): readonly string[] | undefined {
   const named = env['BROWSER'] ?? '';
   if (named !== '') return [named];
@@ -73,7 +76,10 @@ function browserOf({ env, stdout }: CliIo): readonly string[] | undefined {
   return (env['DISPLAY'] ?? env['WAYLAND_DISPLAY'] ?? '') === '' ? undefined : ['xdg-open'];
 }
 
-/** Programs of the node's own user need no login where the system tells who they are. */
+/**
+ * Whether the web UI works without a login, which is the case if the node can identify the caller
+ * as its own user.
+ */
 async function isOpenToUs(url: string): Promise<boolean> {
   return fetch(`${url}/api/v1/status`, { signal: AbortSignal.timeout(ANSWER_MS) }).then(
     ({ ok }) => ok,
@@ -81,7 +87,10 @@ async function isOpenToUs(url: string): Promise<boolean> {
   );
 }
 
-/** A file that leads there: all users of a machine can read command lines, and so would have the link. */
+/**
+ * Writes a private HTML file that redirects to the login link. Passing the link as an argument
+ * would expose it to all users of the host.
+ */
 function pointerTo(link: string, { env }: CliIo): string {
   const file = join(cacheRoot(env), 'open.html');
   mkdirSync(dirname(file), { recursive: true, mode: 0o700 });

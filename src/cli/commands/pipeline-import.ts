@@ -1,4 +1,7 @@
-/** `skein pipeline import FILE`: a workflow of another system, written or recorded, as a pipeline file. */
+/**
+ * `skein pipeline import FILE`: converts another system's workflow definition, or a recorded
+ * workflow, into a pipeline file.
+ */
 import { readFile, stat, writeFile } from 'node:fs/promises';
 import { readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
@@ -77,7 +80,10 @@ interface Written {
   readonly force: boolean;
 }
 
-/** What people wrote for another system: the pipeline, and a list of all that it does not say. */
+/**
+ * Converts a GitHub Actions, GitLab CI or Argo workflow, and lists everything that could not be
+ * converted.
+ */
 async function importWritten(
   io: CliIo,
   { text, shown, file, out, force }: Written,
@@ -114,7 +120,7 @@ async function importWritten(
   return exitCodes.ok;
 }
 
-/** The same at several places of a file is told once. */
+/** Merges identical notes within a file into one that lists all their line numbers. */
 function together(
   notes: ImportedFile['notes'],
 ): { readonly file: string; readonly text: string }[] {
@@ -132,7 +138,10 @@ function together(
   }));
 }
 
-/** What is still wrong with the pipeline, so that nobody learns it only from the first run. */
+/**
+ * Validates the imported pipeline and prints its problems, so that the user sees them before the
+ * first run.
+ */
 async function tellProblems(
   io: CliIo,
   { yaml }: ImportedFile,
@@ -147,7 +156,10 @@ async function tellProblems(
   }
 }
 
-/** Files of the repository that a workflow lies in, and of no other place. */
+/**
+ * Returns a reader for the files that a workflow includes. It reads only within the workflow's
+ * repository.
+ */
 function besideOf(workflow: string): (file: string) => string | undefined {
   const folder = dirname(workflow);
   const workflows = join('.github', 'workflows');
@@ -155,7 +167,7 @@ function besideOf(workflow: string): (file: string) => string | undefined {
   return (file) => {
     const path = resolve(root, file.replace(/^\/+/, ''));
     const isInside = !relative(root, path).startsWith('..');
-    // Copies of workflows are found where they lie together.
+    // Fall back to the workflow's own directory, in case the files were copied there together.
     return (isInside ? readWhole(path) : undefined) ?? readWhole(join(folder, basename(file)));
   };
 }

@@ -1,4 +1,7 @@
-/** `skein pipeline plan FILE`: what a leader would do with a pipeline, without one; with `--cluster` on the nodes that there are. */
+/**
+ * `skein pipeline plan FILE`: shows how a pipeline would be scheduled, without running it.
+ * `--cluster` uses the current nodes.
+ */
 import { InvalidArgumentError, type Command } from 'commander';
 import type { Workers } from '../../core/plan/preview/schedule.ts';
 import { SkeinError } from '../../errors.ts';
@@ -21,7 +24,10 @@ interface PlanFlags extends ParamFlags, EndpointFlags {
   readonly memory?: number;
 }
 
-/** @param command with the options for parameters. */
+/**
+ * Defines the `plan` command.
+ * @param command It already has the options for pipeline parameters.
+ */
 export function addPlan(command: Command, context: VerbContext): void {
   withNode(command)
     .description(

@@ -1,4 +1,7 @@
-/** `skein pipeline validate|plan|graph|import|schema`: without any node. */
+/**
+ * `skein pipeline validate|plan|graph|import|schema`: commands for pipeline files that need no
+ * running node.
+ */
 import { Option, type Command } from 'commander';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { line } from '../io.ts';

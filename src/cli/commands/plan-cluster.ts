@@ -1,4 +1,7 @@
-/** `pipeline plan --cluster`: where each module would go, by what the last run of the same name tells. */
+/**
+ * `skein pipeline plan --cluster`: predicts each module's placement from the last successful run of
+ * the same pipeline.
+ */
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { secondsText } from '../../core/lib/seconds-text.ts';
 import { sizeText } from '../../core/lib/size-text.ts';
@@ -19,7 +22,7 @@ export async function clusterPlan(client: Client, spec: RunSpec): Promise<Cluste
   return playedOn(spec, nodes, earlier);
 }
 
-/** The newest that succeeded. */
+/** Returns the most recent successful run with this name. */
 async function lastRun(client: Client, name: string): Promise<RunJson | undefined> {
   const { runs } = await client.get<RunListJson>(
     `/api/v1/runs?phase=succeeded&limit=${PLAN_RUNS_SEARCHED_MAX}`,
@@ -52,7 +55,10 @@ const columns: Column<PlannedModule>[] = [
   },
 ];
 
-/** @param all every module, however many. */
+/**
+ * Formats a cluster plan.
+ * @param all Whether to list every module instead of the first `PLAN_ROWS_MAX`.
+ */
 export function clusterPlanLines(
   { nodes, earlierRun, makespanMs, unplaced, assumedTools: assumed, modules }: ClusterPlan,
   all: boolean,

@@ -1,4 +1,4 @@
-/** `skein queue [stats|pause|resume]`: the queue of the whole cluster. */
+/** `skein queue [stats|pause|resume]`: inspects and pauses the cluster-wide queue. */
 import type { Command } from 'commander';
 import { shellWord } from '../../core/lib/shell-word.ts';
 import type { QueueJson, QueuePausedJson } from '../../io/http/views/queue.ts';
@@ -43,7 +43,10 @@ export const addQueue: AddVerb = (program, context) => {
   addPause(queue.command('resume').description('go on'), context, 'resume');
 };
 
-/** A word after `queue` that is no verb comes to the verb that needs no word. */
+/**
+ * Reports an unknown subcommand of `queue`, which commander passes as an argument to the default
+ * subcommand `stats`.
+ */
 async function refuseWords(queue: Command, words: readonly string[]): Promise<never> {
   if (queue.args[0] === 'stats')
     queue.error(`error: too many arguments for 'stats': ${words.join(' ')}`, {

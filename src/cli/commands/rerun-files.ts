@@ -1,4 +1,4 @@
-/** Parameters of a run that is run again which are files of this machine: they go to the node first. */
+/** Uploads the local files that are given as parameters of a rerun. */
 import { join } from 'node:path';
 import type { Json } from '../../core/cell/spec/types.ts';
 import { Uploads } from '../../io/blobs/uploads.ts';
@@ -11,7 +11,11 @@ import type { Client } from '../client/client.ts';
 import type { CliIo } from '../io.ts';
 import { UploadMeter } from '../output/upload-meter.ts';
 
-/** @param text of the pipeline. @throws SkeinError PARAM_INVALID, BLOB_… */
+/**
+ * Returns the parameters with each local file replaced by its uploaded blob.
+ * @param text The source text of the pipeline.
+ * @throws SkeinError PARAM_INVALID, BLOB_…
+ */
 export async function sentFiles(
   io: CliIo,
   client: Client,

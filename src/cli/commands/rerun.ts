@@ -1,4 +1,4 @@
-/** `skein runs rerun RUN`: a finished run once more. */
+/** `skein runs rerun RUN`: submits a finished run again. */
 import { Option, type Command } from 'commander';
 import type { Json } from '../../core/cell/spec/types.ts';
 import type { AcceptedJson } from '../../io/http/views/runs.ts';
@@ -90,7 +90,10 @@ async function rerun(io: CliIo, run: string, flags: RerunFlags): Promise<ExitCod
   });
 }
 
-/** Files are sent first: what is named here is on this machine. */
+/**
+ * Returns the overridden parameters, if any. File parameters name local paths, so their files are
+ * uploaded first.
+ */
 async function newParams(
   io: CliIo,
   client: Client,

@@ -1,4 +1,4 @@
-/** `skein run FILE`: submit, and follow to the end. */
+/** `skein run FILE`: submits a pipeline and follows the run until it finishes. */
 import { join, resolve } from 'node:path';
 import { Option } from 'commander';
 import { PARALLEL_MAX } from '../../core/cell/spec/limits.ts';
@@ -86,7 +86,10 @@ export const addRun: AddVerb = (program, context) => {
   );
 };
 
-/** Tries to put the files of a run and submit it: a node that had them may have gone before it could. */
+/**
+ * The maximum number of attempts to upload and submit a run. The node that received the files may
+ * fail before the submission.
+ */
 const SUBMITS_MAX = 3;
 
 async function run(io: CliIo, file: string, flags: RunFlags): Promise<ExitCode> {
@@ -136,7 +139,7 @@ async function submit(
       'OPTION_INVALID',
       'standard input is the pipeline or its parameters, not both: give one of them as a file',
     );
-  // Standard input can be read once.
+  // Standard input can be read only once, so read it outside the retry loop.
   const source =
     file === '-' ? { text: textOf(await readAll(io.stdin), 'standard input') } : { file };
   const given = await givenParams(flags, io);
@@ -163,7 +166,10 @@ async function submit(
   }
 }
 
-/** A node of an earlier version refuses what it does not know: it gets the run without that, where it can do without. */
+/**
+ * Submits a run. An older node rejects unknown fields, so the request is retried without them if
+ * the run does not depend on them.
+ */
 async function post(
   client: Client,
   spec: RunSpec,
@@ -186,7 +192,7 @@ async function post(
   }
 }
 
-/** A run that is looked at, and not submitted: nothing is asked of any node. */
+/** Compiles a pipeline for inspection only, without contacting a node or uploading files. */
 export async function compileFile(io: CliIo, file: string, flags: ParamFlags): Promise<RunSpec> {
   return compileSource(
     io,
@@ -198,7 +204,9 @@ export async function compileFile(io: CliIo, file: string, flags: ParamFlags): P
 
 type PipelineSource = { readonly text: string } | { readonly file: string };
 
-/** Loaded only by the verbs that read pipelines: the bundler is large. */
+/**
+ * Loads and compiles a pipeline. The compiler is imported on demand, because its bundler is large.
+ */
 async function compileSource(
   io: CliIo,
   source: PipelineSource,
@@ -213,7 +221,7 @@ async function compileSource(
       import('../../pipeline/compile/origin.ts'),
       import('../../pipeline/check/warnings.ts'),
     ]);
-  // As typed, so that messages name it so.
+  // Pass the path as the user typed it where possible, so that error messages show the same path.
   const pipeline = await loadPipeline(
     'text' in source
       ? { text: source.text, directory: io.cwd }
@@ -229,13 +237,18 @@ async function compileSource(
   return kept === undefined ? spec : withOrigin(spec, kept, given, options.place);
 }
 
-/** For which other run this one waits, in words, or ''. */
+/**
+ * Returns a description of the other run that this run is waiting for, or '' if it is not waiting.
+ */
 async function waitOf(client: Client, run: string): Promise<string> {
   const { concurrency, reason } = await client.get<RunJson>(`/api/v1/runs/${run}`);
   return (concurrency?.waitsFor ?? '') === '' ? '' : reason;
 }
 
-/** @param waits for what it waits, if it does. */
+/**
+ * Prints the result of a detached submission.
+ * @param waits What the run is waiting for, or ''.
+ */
 export function tellDetached(
   io: CliIo,
   accepted: AcceptedJson,

@@ -1,4 +1,7 @@
-/** `skein runs list|view|cancel|pause|resume|rerun|wait|watch|download`, and the short cuts `ps` and `cancel`. */
+/**
+ * `skein runs list|view|cancel|pause|resume|rerun|rm|wait|watch|download`, and the shortcuts `ps`
+ * and `cancel`.
+ */
 import { Option, type Command } from 'commander';
 import { SkeinError } from '../../errors.ts';
 import type { RunExplanationJson, RunPausedJson } from '../../io/http/views/queue.ts';
@@ -38,7 +41,7 @@ import {
 import { sendWrite, withAdvice, withWrite, type WriteFlags } from '../client/write.ts';
 import { waitForRun } from './wait.ts';
 
-/** When nothing is said. */
+/** The default of `--limit`. */
 const RUNS_LISTED = 20;
 const phases = ['queued', 'running', 'paused', 'succeeded', 'failed', 'cancelled'];
 
@@ -196,7 +199,7 @@ function runColumns(runs: readonly RunSummaryJson[], now: number): Column<RunSum
   ];
 }
 
-/** For another run of its group. */
+/** Whether the run is waiting for another run in its concurrency group. */
 function isWaiting({ concurrency }: RunSummaryJson): boolean {
   return (concurrency?.waitsFor ?? '') !== '';
 }
@@ -331,7 +334,8 @@ async function pause(
 
 async function remove(io: CliIo, names: readonly string[], flags: ShowFlags): Promise<ExitCode> {
   const client = clientFor(io, flags);
-  // First all of them, since `latest` and beginnings of ids may mean others when one is gone.
+  // Resolve all names first, because `latest` or an ID prefix may match a different run after a
+  // removal.
   const found = new Map<string, RunSummaryJson>();
   for (const name of names) {
     const run = await client.get<RunJson>(`/api/v1/runs/${encodeURIComponent(name)}`);
@@ -346,7 +350,7 @@ async function remove(io: CliIo, names: readonly string[], flags: ShowFlags): Pr
       .catch((error: unknown) => {
         throw withAdvice(error, 'Repeating the command with the id of the run is safe.');
       });
-    // The answer to a retry has only the id of the run.
+    // The response to a retried request contains only the run ID.
     const summary = { ...before, ...answer };
     printOne(
       io,

@@ -1,4 +1,4 @@
-/** `skein status`: who leads, who votes, and what the cluster can lose right now. */
+/** `skein status`: shows the leader, the voters, and how many nodes can fail. */
 import { sizeText } from '../../core/lib/size-text.ts';
 import type { StatusJson } from '../../io/http/views/cluster.ts';
 import type { EndpointFlags } from '../client/endpoints.ts';

@@ -1,4 +1,4 @@
-/** Starts a node and keeps it until it ends: `skein up`, or no verb at all. */
+/** `skein up`, the default command: starts a node and waits until it stops. */
 import { Option, type Command } from 'commander';
 import type { RunningNode, StartNode, StopMode } from '../../io/running-node.ts';
 import { eventCounts, tee } from '../../io/metrics/observers.ts';
@@ -49,12 +49,15 @@ export function nodeOptionsHelp(): string {
 }
 
 function optionOf({ flag, value, repeatable, meaning }: OptionDefinition): Option {
-  // commander turns `--no-x` into a default of true for x; the plain name keeps absence visible.
+  // Commander gives `--no-x` a default of true for `x`, which `flagValues` treats as "not given".
   const option = new Option(`--${flag}${value === undefined ? '' : ` <${value}>`}`, meaning);
   return repeatable === true ? option.argParser(collect) : option;
 }
 
-/** commander's camel case back to flags; `--no-mdns` arrives as `mdns: false`. */
+/**
+ * Maps commander's camel-case option names back to flag names. `--no-mdns` arrives as `mdns:
+ * false`.
+ */
 function flagValues(values: Readonly<Record<string, unknown>>): FlagValues {
   const found = definitions.flatMap(({ flag }) => {
     if (flag === '') return [];
@@ -134,8 +137,9 @@ function nodeObserver(
 }
 
 /**
- * The first signal drains, the second leaves at once; before the node is up the second ends the process. A closed terminal is
- * a first signal and never a second one: the system says it several times.
+ * Stops the node on signals: the first one drains it and the second stops it immediately. During
+ * startup, the second signal exits the process. SIGHUP never counts as the second signal, because
+ * closing a terminal can send it several times.
  */
 class Stopper {
   readonly #observer: Observer;

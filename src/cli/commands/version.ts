@@ -1,4 +1,4 @@
-/** `skein version`. */
+/** `skein version`: prints the versions of Skein and Node.js. */
 import { VERSION } from '../../version.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { line } from '../io.ts';

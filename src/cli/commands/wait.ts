@@ -1,4 +1,4 @@
-/** Waits for the end of a run without showing it. */
+/** `skein runs wait`: waits for a run to finish without showing its progress. */
 import type { StatusJson } from '../../io/http/views/cluster.ts';
 import type { RunEventJson } from '../../io/http/views/events.ts';
 import type { RunJson } from '../../io/http/views/runs.ts';
@@ -8,11 +8,14 @@ import { pausedText } from '../output/format.ts';
 import { line, type CliIo } from '../io.ts';
 
 const QUEUE_CHECK_MS = 5000;
-/** Events of the past come at once. */
+/**
+ * How long a pause notice is delayed. Replayed events arrive in a burst, so a past pause is resumed
+ * within this time.
+ */
 const HISTORY_MS = 200;
 
 export interface WaitOptions {
-  /** false = only look. */
+  /** If false, returns the current state without waiting. */
   readonly wait: boolean;
   readonly timeoutMs: number | undefined;
 }
@@ -64,7 +67,10 @@ export async function waitForRun(
   }
 }
 
-/** Says once that something is paused. What is resumed in the same moment is past history, told by the events from their beginning. */
+/**
+ * Prints one notice per pause of a run or the queue. A pause that is resumed within `HISTORY_MS` is
+ * replayed history and is not printed.
+ */
 class PauseWords {
   readonly #io: CliIo;
   readonly #what: string;
@@ -89,7 +95,11 @@ class PauseWords {
     );
   }
 
-  /** @param submitted whoever goes on at another node is told first that the run was submitted. */
+  /**
+   * Records a resume.
+   * @param submitted Whether this is the submission event, which a node replays after a reconnect.
+   * It is ignored.
+   */
   resumed(submitted: boolean): void {
     if (submitted) return;
     clearTimeout(this.#timer);
@@ -97,7 +107,7 @@ class PauseWords {
   }
 }
 
-/** Says once that the queue is paused, and again when it is after it was not. */
+/** Polls the cluster status and prints a notice each time the queue becomes paused. */
 function watchQueue(client: Client, io: CliIo, signal: AbortSignal): NodeJS.Timeout {
   const words = new PauseWords(io, 'the queue');
   const look = async (): Promise<void> => {

@@ -1,10 +1,13 @@
-/** What lies where something is saved is not lost: it gets another name. */
+/** Protects existing files during a download by renaming them to numbered backups. */
 import { createReadStream } from 'node:fs';
 import { lstat, readlink, rename, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { line, type CliIo } from '../io.ts';
 
-/** Frees the name `to` for `from`. @returns true when the same is there already, which keeps its name. */
+/**
+ * Renames an existing `to` to a numbered backup, so that `from` can take its name.
+ * @returns True if `to` is identical to `from` and was left in place.
+ */
 export async function putAside(
   io: Pick<CliIo, 'stderr'>,
   from: string,
@@ -20,7 +23,7 @@ export async function putAside(
   return false;
 }
 
-/** A link to nothing is there, too. */
+/** Whether the path exists. A dangling symlink counts as existing. */
 export async function isThere(file: string): Promise<boolean> {
   return lstat(file).then(
     () => true,
@@ -29,7 +32,7 @@ export async function isThere(file: string): Promise<boolean> {
 }
 
 async function isSame(from: string, to: string): Promise<boolean> {
-  // Where a new link leads may not have been saved yet, so links are compared by their text.
+  // Compare symlinks by their target path, because the target may not have been downloaded yet.
   if ((await lstat(from)).isSymbolicLink())
     return (await readlink(to).catch(() => undefined)) === (await readlink(from));
   const there = await stat(to).catch(() => undefined);

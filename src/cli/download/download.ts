@@ -1,4 +1,4 @@
-/** `skein runs download`: the files that a run left, and what is known of it. */
+/** `skein runs download`: downloads a run's artifacts and writes its metadata to run.json. */
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { Readable } from 'node:stream';
@@ -20,7 +20,10 @@ import { putAside } from './backup-file.ts';
 import { makeFolder, savingFiles, type FileSaver, type SavedMarks } from './save-file.ts';
 import { action, clientFor, withNode, type AddVerb } from '../verb.ts';
 
-/** Of one request: several are under way, each in memory. */
+/**
+ * The limits for one batch of small files. Several batches are in flight at once, each held in
+ * memory.
+ */
 const PACK_FILES = 500;
 const PACK_BYTES = 2 * 1024 * 1024;
 
@@ -30,17 +33,17 @@ interface DownloadFlags extends EndpointFlags {
 }
 
 export interface Wanted {
-  /** Below the folder, with `/`. */
+  /** The path relative to the download directory, separated by `/`. */
   readonly path: string;
   readonly cid: string;
   readonly size: number;
   readonly executable: boolean;
   readonly marks?: FileMarks;
-  /** It is a symbolic link to this path, below the folder as well. */
+  /** Set if the file is a symlink: its target, also relative to the download directory. */
   readonly link?: string;
 }
 
-/** Files and folders below the folder. */
+/** The files and directories to create in the download directory. */
 export interface WantedTree {
   readonly files: Wanted[];
   readonly folders: BlobFolder[];
@@ -108,7 +111,7 @@ async function download(
   return exitCodes.ok;
 }
 
-/** What was known of the same run earlier is replaced by what is known of it today. */
+/** Whether `to` is an earlier run.json of the same run, which is overwritten without a backup. */
 async function isOlderView(from: string, to: string): Promise<boolean> {
   if (path.basename(to) !== RUN_FILE) return false;
   const [today, earlier] = await Promise.all([from, to].map(runIdIn));
@@ -139,7 +142,7 @@ async function filesOf(client: Client, { files }: ModuleJson, own: string): Prom
   return wanted;
 }
 
-/** All that is known of the files of one output. */
+/** Returns the files and directories of one output, with their metadata. */
 export async function treeOf(
   client: Client,
   ref: ModuleJson['files'][string],
@@ -159,7 +162,10 @@ export async function untilHereQuietly(client: Client, cid: string): Promise<voi
   await untilHere(() => undefined, client, `/api/v1/blobs/${cid}`);
 }
 
-/** Small files are asked for many at a time: one request for each would take longer than the files themselves. */
+/**
+ * Groups small files into batches, because a request per file would take longer than the transfer
+ * itself.
+ */
 function packed(wanted: readonly Wanted[]): {
   readonly packs: readonly (readonly Wanted[])[];
   readonly alone: readonly Wanted[];
@@ -185,7 +191,7 @@ function packed(wanted: readonly Wanted[]): {
   };
 }
 
-/** Where files come from and go to. */
+/** The source and the destination of a download. */
 export interface Place {
   readonly io: CliIo;
   readonly client: Client;
@@ -211,9 +217,13 @@ export async function saveAll(
   await markFolders(place.folder, real);
 }
 
-/** They stay open to their owner, who may download again. */
+/**
+ * Sets the modes and timestamps of directories. The owner keeps full access, so that a later
+ * download can write there.
+ */
 export async function markFolders(folder: string, made: readonly BlobFolder[]): Promise<void> {
-  // Those within come first, since whatever is made in a folder changes its time.
+  // Process the deepest directories first, because creating an entry changes its parent's
+  // modification time.
   for (const { path: below, marks } of made.toSorted((a, b) => b.path.length - a.path.length))
     await mark(targetOf(folder, { path: below }), {
       executable: true,
@@ -221,7 +231,10 @@ export async function markFolders(folder: string, made: readonly BlobFolder[]): 
     });
 }
 
-/** @returns false for what is no link, or where none can be made. */
+/**
+ * Creates the symlink for an entry.
+ * @returns False if the entry is not a symlink or the system does not allow symlinks.
+ */
 async function saveLink(
   { saver, folder }: Place,
   { path: where, link }: Pick<Wanted, 'path' | 'link'>,
@@ -232,7 +245,10 @@ async function saveLink(
   return saver.link(to, targetOf(folder, { path: where }), isFolder);
 }
 
-/** When they do not come together, on a slow line for instance, they come one by one, however long that takes. */
+/**
+ * Downloads a batch of files. If the batch fails, for example on a slow link, downloads them one at
+ * a time.
+ */
 async function saveMany(place: Place, files: readonly Wanted[]): Promise<void> {
   try {
     await savePack(place, files);

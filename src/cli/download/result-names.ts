@@ -1,27 +1,31 @@
 /**
- * How the results of a run are called when all of them go into one folder. A file keeps its name. Where two results have the
- * same one, each has its module in front; so it is too when only one of them was made, as far as the pipeline tells.
+ * Chooses file names for the results of a run that are downloaded into one directory. A file keeps
+ * its name unless two results share it, in which case each is prefixed with its module's name. The
+ * prefix is also used if the pipeline declares such a collision but only one of the files was
+ * produced.
  */
 import { takenFiles } from '../../core/cell/state/copies.ts';
 import { filesOf } from '../../core/cell/spec/files.ts';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import type { ModuleJson } from '../../io/http/views/runs.ts';
 
-/** An output that no other module takes: the run gives it to whoever submitted it. */
+/** A final output of a run: one that no other module takes as an input. */
 export interface ResultOutput {
-  /** Position of its module. */
+  /** The index of the module in the run's specification. */
   readonly module: number;
   readonly output: string;
-  /** Of its files, relative to the work folder. */
+  /** The path or glob of the output's files, relative to the working directory. */
   readonly pattern: string;
 }
 
-/** A file that was made. */
+/** A file that belongs to a final output. */
 export interface ResultFile {
-  /** The module or the item that made it. */
+  /** The module or `foreach` item that produced the file. */
   readonly maker: ModuleJson;
   readonly output: string;
-  /** As it lies in the work folder, below what its pattern names for certain. */
+  /**
+   * The file's path in the working directory, without the literal prefix of the output's pattern.
+   */
   readonly path: string;
 }
 
@@ -40,14 +44,20 @@ export function resultOutputs({ modules }: RunSpec): ResultOutput[] {
 
 const GLOB = /[*?[\]{}]|[!@+]\(/;
 
-/** `out/*.jpg` names `out` for certain: what is in there is `a.jpg`, and not `out/a.jpg`. */
+/**
+ * Strips the literal prefix of a pattern from a file's path. For `out/*.jpg`, `out/a.jpg` becomes
+ * `a.jpg`.
+ */
 export function belowPattern(file: string, pattern: string): string {
   const { named, hasGlob } = certainOf(pattern);
   if (named !== '' && file.startsWith(`${named}/`)) return file.slice(named.length + 1);
   return hasGlob ? file : file.slice(file.lastIndexOf('/') + 1);
 }
 
-/** The same of a folder; '' when the pattern names it, or one in it: what it holds lies directly among the results. */
+/**
+ * Like `belowPattern`, for a directory. Returns '' if the directory is part of the literal prefix,
+ * so its contents go at the top level.
+ */
 export function folderBelowPattern(folder: string, pattern: string): string {
   return `${certainOf(pattern).named}/`.startsWith(`${folder}/`)
     ? ''
@@ -60,22 +70,22 @@ function certainOf(pattern: string): { readonly named: string; readonly hasGlob:
   return { named: (glob === -1 ? parts : parts.slice(0, glob)).join('/'), hasGlob: glob !== -1 };
 }
 
-/** In the name of a module or an output, which becomes a part of a file's. */
+/** Characters that are replaced when the name of a module or output becomes part of a file name. */
 const UNNAMABLE = /[/\\\0]/g;
 
-/** On some file systems names that differ in case are one. */
+/** Returns the key for detecting collisions. Some file systems are case-insensitive. */
 function keyOf(path: string): string {
   return path.toLowerCase();
 }
 
 export class ResultNames {
-  /** Who leaves a file of this name, or a folder. */
+  /** The outputs that produce a file at each path. `#folders` holds the same for directories. */
   readonly #files = new Map<string, Set<string>>();
   readonly #folders = new Map<string, Set<string>>();
   readonly #given = new Set<string>();
   readonly #items: ReadonlyMap<string, number>;
 
-  /** @param views all modules of the run. */
+  /** @param views All modules of the run. */
   constructor(
     { modules }: RunSpec,
     views: readonly ModuleJson[],
@@ -90,7 +100,8 @@ export class ResultNames {
     for (const { module, output, pattern } of outputs) {
       const { name, foreach } = modules[module]!;
       const file = belowPattern(pattern, pattern);
-      // What it is called is not known before, or it turned out to be a folder.
+      // Skip outputs whose file name cannot be predicted: globs, and paths that turned out to be
+      // directories.
       if (GLOB.test(pattern) || (found.get(`${name} ${output}`) ?? file) !== file) continue;
       const items = Array.from({ length: this.#items.get(name) ?? 0 }, (_, at) => `${name}[${at}]`);
       for (const maker of foreach === undefined ? [name] : items)
@@ -104,7 +115,9 @@ export class ResultNames {
       note(this.#folders, path.slice(0, end), maker);
   }
 
-  /** Once for each file, in the order of the pipeline. @returns with `/`. */
+  /**
+   * Assigns a unique path, separated by `/`, to a file. Call it once per file, in pipeline order.
+   */
   nameOf({ maker, output, path }: ResultFile): string {
     const makers = [...(this.#files.get(keyOf(path)) ?? [])];
     const isTwice = makers.some(
@@ -120,13 +133,19 @@ export class ResultNames {
     return name;
   }
 
-  /** Modules share folders. Where a file has the name of one, it goes where the files in it go. */
+  /**
+   * Returns the path for a directory. Modules share directories, unless a file has the same name:
+   * then the directory gets the module prefix, like the files in it.
+   */
   folderOf({ maker, path }: Pick<ResultFile, 'maker' | 'path'>): string {
     const isFile = this.#files.has(keyOf(path)) || this.#isBelowFile(path);
     return isFile ? `${this.#moduleName(maker)}-${path}` : path;
   }
 
-  /** `encode-07` for an item: as many digits as the last one has, so that they are in order. */
+  /**
+   * Returns the file name prefix of a module. Item numbers are zero-padded (`encode-07`), so that
+   * the names sort in order.
+   */
   #moduleName({ name, item }: ModuleJson): string {
     if (item === null) return name.replaceAll(UNNAMABLE, '_');
     const digits = String(Math.max(0, (this.#items.get(item.of) ?? 0) - 1)).length;

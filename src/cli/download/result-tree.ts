@@ -1,4 +1,7 @@
-/** One output of a module among the results: its files may get places far from each other, and links follow them. */
+/**
+ * Maps one output of a module to its paths in the results directory. Renaming can separate its
+ * files, so symlinks are retargeted.
+ */
 import type { BlobFolder } from '../../core/cell/spec/types.ts';
 import type { ModuleJson } from '../../io/http/views/runs.ts';
 import { safePath } from '../../io/run-folders.ts';
@@ -10,10 +13,10 @@ import {
   type ResultNames,
 } from './result-names.ts';
 
-/** Paths are those among the results. */
+/** The entries of an output, with paths relative to the results directory. */
 export interface NamedTree {
   readonly files: readonly Wanted[];
-  /** To folders. */
+  /** The symlinks that point to directories. */
   readonly links: readonly BlobFolder[];
   readonly folders: readonly BlobFolder[];
 }
@@ -39,7 +42,9 @@ export class ResultTree {
     this.#folders = folders.filter(({ link }) => link === undefined);
   }
 
-  /** What needs a name of its own: folders may be shared, links to them may not. */
+  /**
+   * The entries that need a unique name. Modules can share a directory, but not a symlink to one.
+   */
   get results(): readonly ResultFile[] {
     return [...this.#files, ...this.#links].map(({ path }) => this.#result(path));
   }

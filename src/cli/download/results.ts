@@ -1,4 +1,4 @@
-/** `skein run --out DIR`: what a run gives to whoever submitted it, in one folder. */
+/** `skein run --out DIR`: downloads the final artifacts of a run into one directory. */
 import { randomBytes } from 'node:crypto';
 import { access, constants, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
@@ -16,7 +16,10 @@ import { ResultNames, resultOutputs } from './result-names.ts';
 import { ResultTree } from './result-tree.ts';
 import { makeFolder, savingFiles } from './save-file.ts';
 
-/** Known before the run begins, which may take hours. @throws SkeinError OPTION_INVALID */
+/**
+ * Checks that the directory is writable before the run starts, since the run may take hours.
+ * @throws SkeinError OPTION_INVALID
+ */
 export async function checkOut(folder: string): Promise<void> {
   await makeFolder(folder);
   await access(folder, constants.W_OK).catch((cause: Error) => {
@@ -24,7 +27,10 @@ export async function checkOut(folder: string): Promise<void> {
   });
 }
 
-/** @param run has ended, well or not: what was made comes, and who failed is known already. */
+/**
+ * Downloads the final artifacts that exist.
+ * @param run A finished run. If it failed, the failure has already been reported.
+ */
 export async function bringResults(
   io: CliIo,
   client: Client,
@@ -82,7 +88,7 @@ export async function bringResults(
           lacking(module, error);
         }
       }
-      // Whatever was put into them has changed their times.
+      // Set the timestamps last, because adding files has changed them.
       await markFolders(folder, made);
     } finally {
       await rm(temporary, { recursive: true, force: true });
@@ -97,7 +103,7 @@ export async function bringResults(
   });
 }
 
-/** @returns those that were not there before: the others keep the modes that their owner gave them. */
+/** Creates the missing directories and returns them. Existing directories keep their modes. */
 async function makeFolders(
   folder: string,
   wanted: readonly BlobFolder[],
@@ -128,9 +134,12 @@ async function treesOf(
   return trees;
 }
 
-/** Nothing is replaced: what has the name already is kept under another one, unless it is the same. */
+/**
+ * Moves a downloaded file into place. An existing file with different content is first renamed to a
+ * backup.
+ */
 async function putInPlace(io: CliIo, from: string, to: string): Promise<void> {
-  // Not every system can make links to folders.
+  // The entry is missing if it is a directory symlink and the system cannot create those.
   if (!(await isThere(from))) return;
   await makeFolder(path.dirname(to));
   if (!(await putAside(io, from, to))) await rename(from, to);

@@ -1,4 +1,4 @@
-/** Files that the command line writes: whole, or not at all. */
+/** Atomic file writes for the command line: a file is either written completely or not at all. */
 import { randomBytes } from 'node:crypto';
 import { mkdir, open, rename, rm, stat, symlink, type FileHandle } from 'node:fs/promises';
 import path from 'node:path';
@@ -11,7 +11,9 @@ import { secondsOf } from '../../io/file-marks.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import type { CliIo } from '../io.ts';
 
-/** Does `work`, which writes files, until it is done or interrupted: then nothing stays of what is half written. */
+/**
+ * Runs `work` until it completes or a signal interrupts it, and removes any partly written files.
+ */
 export async function savingFiles(
   io: CliIo,
   work: (saver: FileSaver) => Promise<ExitCode>,
@@ -28,34 +30,41 @@ export async function savingFiles(
   try {
     return await Promise.race([work(saver), interrupted.promise]);
   } finally {
-    // After an error what else is on its way is of no use: it is not waited for.
+    // After an error, abort the remaining downloads instead of waiting for them.
     over.abort();
     await saver.settled();
     for (const off of offs) off();
   }
 }
 
-/** What is known of a file that is saved. Of its mode that stays which the user's umask allows. */
+/** The mode and modification time for a saved file. The user's umask applies to the mode. */
 export type SavedMarks = Partial<FileMarks>;
 
-/** Called when `from` is whole and about to take the name `to`. What has that name still is replaced. */
+/**
+ * Called just before the complete temporary file `from` is renamed to `to`. Any file still at `to`
+ * afterwards is overwritten.
+ */
 export type MakeRoom = (from: string, to: string) => Promise<unknown>;
 
 export class FileSaver {
-  /** Also for what the bytes come from: it has to end for the file to be closed. */
+  /**
+   * Aborts all writes. Pass it to the source streams too, because a file is closed only when its
+   * source ends.
+   */
   readonly signal: AbortSignal;
   readonly #makeRoom: MakeRoom;
   readonly #underWay = new Set<Promise<void>>();
 
-  /** @param signal nothing is begun after it, and what is under way is removed. */
+  /** @param signal When it aborts, no new write starts and partly written files are removed. */
   constructor(signal: AbortSignal, makeRoom: MakeRoom = () => Promise.resolve()) {
     this.signal = signal;
     this.#makeRoom = makeRoom;
   }
 
   /**
-   * A file that is half written never has the name that was asked for.
-   * @throws SkeinError OPTION_INVALID when it cannot be written; what `content` ends with as it is
+   * Writes a stream to a temporary file and renames that to `file` once it is complete. A
+   * SkeinError from `content` is passed on.
+   * @throws SkeinError OPTION_INVALID if the file cannot be written
    */
   async whole(content: Readable, file: string, marks: SavedMarks = {}): Promise<void> {
     try {
@@ -64,7 +73,7 @@ export class FileSaver {
         await pipeline(content, (source: AsyncIterable<Buffer>) => writeStream(handle, source), {
           signal: this.signal,
         });
-        // Whoever reads a stream that was ended takes what has come for all of it.
+        // An aborted stream can look like a complete one to its reader.
         this.signal.throwIfAborted();
       });
     } finally {
@@ -72,12 +81,18 @@ export class FileSaver {
     }
   }
 
-  /** The same of one that is in memory. @throws SkeinError OPTION_INVALID when it cannot be written */
+  /**
+   * Writes a buffer to a file atomically.
+   * @throws SkeinError OPTION_INVALID if the file cannot be written
+   */
   small(bytes: Uint8Array, file: string, marks: SavedMarks = {}): Promise<void> {
     return this.#inPlace(file, marks, (handle) => handle.writeFile(bytes));
   }
 
-  /** A symbolic link. @returns false where none can be made */
+  /**
+   * Creates a symlink.
+   * @returns False if the system does not allow symlinks.
+   */
   async link(to: string, file: string, isFolder: boolean): Promise<boolean> {
     this.signal.throwIfAborted();
     const temporary = temporaryFor(file);
@@ -93,7 +108,7 @@ export class FileSaver {
     }
   }
 
-  /** Resolves when all that was begun has its name, or is gone. */
+  /** Resolves when every write in progress has either completed or been cleaned up. */
   async settled(): Promise<void> {
     while (this.#underWay.size > 0) await Promise.allSettled(this.#underWay);
   }
@@ -114,7 +129,10 @@ export class FileSaver {
   }
 }
 
-/** A name of its own: that of the file may be as long as names can be, and somebody else may download to the same place. */
+/**
+ * Returns a random temporary path next to `file`. A suffix would not do: the name may already have
+ * the maximum length, and another process may download to the same path.
+ */
 function temporaryFor(file: string): string {
   return path.join(path.dirname(file), `.skein-${randomBytes(6).toString('hex')}.part`);
 }
@@ -144,7 +162,10 @@ async function writeAndName(
   }
 }
 
-/** Whether a file can have this name: known before its bytes are fetched. @throws SkeinError OPTION_INVALID */
+/**
+ * Checks that a file can be created at this path, before its content is fetched.
+ * @throws SkeinError OPTION_INVALID
+ */
 export async function checkPlace(file: string): Promise<void> {
   const there = await stat(file).catch(() => undefined);
   if (there?.isDirectory() === true)
@@ -152,7 +173,7 @@ export async function checkPlace(file: string): Promise<void> {
       'OPTION_INVALID',
       `${file} is a folder, which no file replaces: name a file in it, or another place`,
     );
-  // A file would take the place of /dev/null.
+  // Renaming over a special file would replace it, for example /dev/null.
   if (there !== undefined && !there.isFile())
     throw new SkeinError('OPTION_INVALID', `${file} is there and is no file: it is not replaced`);
   const folder = path.dirname(file);
@@ -161,7 +182,11 @@ export async function checkPlace(file: string): Promise<void> {
     throw new SkeinError('OPTION_INVALID', `${file} could not be written: ${folder} is no folder`);
 }
 
-/** With those above it, one by one: where none can be made, as in /proc, Node.js tries for ever to make all of them. @throws SkeinError OPTION_INVALID */
+/**
+ * Creates a directory and its parents one by one, because the recursive `mkdir` of Node.js loops
+ * forever in places such as /proc.
+ * @throws SkeinError OPTION_INVALID
+ */
 export async function makeFolder(folder: string): Promise<void> {
   const there = await stat(folder).catch(() => undefined);
   if (there?.isDirectory() === true) return;
@@ -170,7 +195,7 @@ export async function makeFolder(folder: string): Promise<void> {
   const above = path.dirname(folder);
   if (above !== folder) await makeFolder(above);
   await mkdir(folder).catch((cause: NodeJS.ErrnoException) => {
-    // Somebody else was faster.
+    // EEXIST means that the directory was created concurrently.
     if (cause.code !== 'EEXIST') throw unwritable(folder, cause);
   });
 }

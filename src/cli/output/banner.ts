@@ -1,4 +1,4 @@
-/** What a node says once it is up. */
+/** The banner that a node prints once it has started. */
 import type { RunningNode } from '../../io/running-node.ts';
 import { nodeLabel } from './format.ts';
 import type { Paint } from './render.ts';
@@ -6,7 +6,10 @@ import type { Paint } from './render.ts';
 /** The likeliest come first; a machine may have a dozen addresses. */
 const JOIN_LINES_MAX = 3;
 
-/** For people: who this node is, where to reach it, what to type on the next machine. */
+/**
+ * Formats the banner for a terminal: the node's name, the web UI's address, and the command that
+ * adds another node.
+ */
 export function startBlock(node: RunningNode, version: string, paint: Paint): string {
   const rows: [string, string][] = [
     ['node', paint('bold', nodeLabel(node.name, node.nodeId))],
@@ -30,7 +33,7 @@ function apiRows({ httpUrl, httpAccess, newHttpToken }: RunningNode): [string, s
   return [['API', `${httpUrl}/api/v1`], ['', `for ${httpAccess}`], ...token];
 }
 
-/** A new key is shown this once, with the line that carries it; an old one only when asked for. */
+/** Returns the join command. It includes the cluster key only if this start generated the key. */
 function joinRows(node: RunningNode): [string, string][] {
   const isNew = node.joinLines.some((join) => join.textWithKey !== undefined);
   const rows = head(
@@ -49,7 +52,7 @@ function head(name: string, lines: readonly string[]): [string, string][] {
   return lines.map((text, i) => [i === 0 ? name : '', text]);
 }
 
-/** For machines: the same without any key. */
+/** Returns the fields of the `node-started` log event. They contain no key or token. */
 export function startData(node: RunningNode, version: string): Record<string, unknown> {
   return {
     version,

@@ -1,16 +1,16 @@
-/** Values as people read them. */
+/** Formats durations, sizes and names for display. */
 import type { Trouble } from '../../core/lib/trouble.ts';
 import type { ModuleJson } from '../../io/http/views/runs.ts';
 import { sanitize, styled } from '../../terminal/sanitize.ts';
 
-/** `00:00:08`; hours go on beyond two digits. */
+/** Formats a duration as `00:00:08`. The hours may have more than two digits. */
 export function clock(ms: number): string {
   const seconds = Math.max(0, Math.round(ms / 1000));
   const two = (value: number): string => String(value).padStart(2, '0');
   return `${two(Math.floor(seconds / 3600))}:${two(Math.floor(seconds / 60) % 60)}:${two(seconds % 60)}`;
 }
 
-/** `8s`, `5m`, `3h`, `2d`: how long ago. */
+/** Formats an age in a single unit: `8s`, `5m`, `3h` or `2d`. */
 export function age(ms: number): string {
   const seconds = Math.max(0, Math.floor(ms / 1000));
   if (seconds < 120) return `${seconds}s`;
@@ -19,7 +19,7 @@ export function age(ms: number): string {
   return `${Math.floor(seconds / 86_400)}d`;
 }
 
-/** `for 3m (maintenance)`, of a run or a queue that is paused. */
+/** Formats the duration and reason of a pause, such as `for 3m (maintenance)`. */
 export function pausedText(
   { at, reason }: { readonly at: string | null; readonly reason: string },
   now: number,
@@ -27,12 +27,12 @@ export function pausedText(
   return `for ${age(now - timeOf(at))}${reason === '' ? '' : ` (${oneLine(reason)})`}`;
 }
 
-/** `only 12 MiB are free (disk-full, for 3m)` */
+/** Formats a node condition, such as `only 12 MiB are free (disk-full, for 3m)`. */
 export function troubleText({ code, text, forMs }: Trouble): string {
   return `${oneLine(text)} (${oneLine(code)}, for ${age(forMs)})`;
 }
 
-/** `4m10s`: how long still. */
+/** Formats an estimate of the remaining time, such as `4m10s`. */
 export function estimate(ms: number): string {
   const seconds = Math.max(0, Math.round(ms / 1000));
   if (seconds < 60) return `${seconds}s`;
@@ -41,7 +41,7 @@ export function estimate(ms: number): string {
   return `${Math.floor(seconds / 3600)}h${String(Math.floor(seconds / 60) % 60).padStart(2, '0')}m`;
 }
 
-/** `512 B`, `4 KiB`, `1.5 GiB`. */
+/** Formats a byte count, such as `512 B`, `4 KiB` or `1.5 GiB`. */
 export function size(bytes: number): string {
   const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
   let power = 0;
@@ -50,22 +50,24 @@ export function size(bytes: number): string {
   return `${power === 0 || value >= 100 ? Math.round(value) : Number(value.toFixed(1))} ${units[power]}`;
 }
 
-/** RFC 3339 or null → ms, 0 for null. */
+/** Parses an RFC 3339 timestamp into Unix milliseconds. Null becomes 0. */
 export function timeOf(text: string | null): number {
   return text === null ? 0 : Date.parse(text);
 }
 
-/** The end of a peer id tells nodes apart; its beginning is the same for all. */
+/** Abbreviates a peer ID to its last characters, because all peer IDs start alike. */
 export function shortPeer(id: string): string {
   return id.slice(-8);
 }
 
-/** `node1 (NodeAAAA)` */
+/** Formats a node's name and short peer ID, such as `node1 (NodeAAAA)`. */
 export function nodeLabel(name: string, id: string): string {
   return id === '' ? name : `${name} (${shortPeer(id)})`;
 }
 
-/** Of a line that was written over, as progress bars are, what a terminal shows in the end. */
+/**
+ * Returns the text after a line's last carriage return, which is the final state of a progress bar.
+ */
 export function asWrittenLast(line: string): string {
   const whole = line.replace(/\r+$/, '');
   return whole.slice(whole.lastIndexOf('\r') + 1);
@@ -77,14 +79,17 @@ export function oneLine(text: string): string {
 
 export type Colour = 'green' | 'red' | 'yellow' | 'cyan' | 'magenta' | 'blue' | 'dim' | 'bold';
 
-/** @returns a painter that does nothing when colours are off. */
+/** Returns a function that colours text, or leaves it unchanged if colours are off. */
 export function painter(on: boolean): (colour: Colour, text: string) => string {
   return on ? styled : (_colour, text) => text;
 }
 
-/** `encode`, or of an item `test (linux, 3.10)`: commands take both. */
+/**
+ * Returns a module's display name: `encode`, or `test (linux, 3.10)` for an item. Commands accept
+ * both forms.
+ */
 export function titleOf({ name, item }: Pick<ModuleJson, 'name' | 'item'>): string {
-  // Nodes of older versions do not tell what an item is called.
+  // Older nodes do not send the item's name.
   const called = item?.name ?? '';
   return called === '' ? name : `${item!.of} (${called})`;
 }

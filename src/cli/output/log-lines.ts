@@ -1,4 +1,7 @@
-/** How what modules print is shown: as it is for one module, a line at a time with the module's name for several. */
+/**
+ * Prints module output: unchanged for a single module, or line by line with a name prefix for
+ * several.
+ */
 import type { LogEventJson } from '../../io/http/views/events.ts';
 import type { LogWriter } from '../../terminal/output.ts';
 import { render } from '../../terminal/sanitize.ts';
@@ -8,27 +11,27 @@ import { LOG_LINE_BYTES_MAX, LOG_NAME_WIDTH_MAX } from '../limits.ts';
 
 export interface LogLinesInit {
   readonly io: CliIo;
-  /** Names in front of lines; '' = the bytes as they come. */
+  /** The name that precedes each line. If it is '', bytes are written as they arrive. */
   readonly name: string;
-  /** Of the names. */
+  /** The width to which the name is padded. */
   readonly width: number;
   readonly colour: Colour;
-  /** Only the last so many lines of what was there already; undefined = all. */
+  /** The number of lines to show of the output that already exists. Undefined shows all of it. */
   readonly tail: number | undefined;
 }
 
 const NEWLINE = 0x0a;
 const RETURN = 0x0d;
 /**
- * What a line without an end says is shown after this long, and again after twice as long each time: a progress bar is
- * seen to move, and does not fill a log file.
+ * The delay before an unterminated line is shown. It doubles each time, so a progress bar visibly
+ * advances without filling a log file.
  */
 const UNENDED_MS_MIN = 1000;
 const UNENDED_MS_MAX = 30_000;
 const RESET = '\u001b[0m';
 export const logColours: readonly Colour[] = ['cyan', 'green', 'yellow', 'magenta', 'blue', 'red'];
 
-/** The lines of one module. */
+/** Prints the log of one module. */
 export class LogLines {
   readonly #init: LogLinesInit;
   readonly #writer: LogWriter;
@@ -36,17 +39,23 @@ export class LogLines {
   readonly #label: string;
   readonly #prefix: Buffer;
   readonly #reset: boolean;
-  /** To be written at the end of an event, all at once: with a write for each line most of the time goes into writing. */
+  /**
+   * Output that is buffered until the end of the current event, because one write per line would
+   * dominate the running time.
+   */
   #ready: Uint8Array[] = [];
-  /** The beginning of a line whose end has not come. */
+  /** The parts of the current unterminated line. */
   #open: Buffer[] = [];
   #openBytes = 0;
-  /** Until `#open` is shown as it is. */
+  /** The timer that shows the unterminated line in `#open`. */
   #unended: NodeJS.Timeout | undefined;
   #unendedMs = UNENDED_MS_MIN;
-  /** The beginning of the line that goes on was shown. */
+  /** Whether the start of the current line has already been shown. */
   #begun = false;
-  /** The last lines of what was there already, until all of it has come: a ring, whose next line goes to `#heldAt`. */
+  /**
+   * A ring buffer of the last `tail` lines, used until all existing output has arrived. The next
+   * line goes to `#heldAt`.
+   */
   #held: Buffer[] | undefined;
   #heldAt = 0;
   #executions = 0;
@@ -62,7 +71,7 @@ export class LogLines {
     this.#prefix = Buffer.from(render(this.#label));
     // A line that is redrawn would overwrite the name in front of it.
     this.#writer = io.stdout.logWriter({ colours: coloured, redraw: name === '' });
-    // Or the colour of one module's line would go on in the next one's.
+    // Reset the colour after each line, so that it does not carry over into another module's line.
     this.#reset = coloured && name !== '';
     if (tail !== undefined) this.#held = [];
   }
@@ -83,7 +92,10 @@ export class LogLines {
     this.#ready = [];
   }
 
-  /** The rest of the line, or what is written over it, follows as a line of its own. */
+  /**
+   * Shows the unterminated line as it is now. Its remainder, or the text that overwrites it,
+   * follows as a separate line.
+   */
   #showUnended(): void {
     this.#unended = undefined;
     this.#unendedMs = Math.min(2 * this.#unendedMs, UNENDED_MS_MAX);
@@ -93,7 +105,10 @@ export class LogLines {
     this.#write();
   }
 
-  /** @param bytes the rest of a line, with its end. */
+  /**
+   * Completes the current line.
+   * @param bytes The part that has not been shown yet, including the newline.
+   */
   #end(bytes: Buffer): void {
     const isShown = this.#begun && bytes.every((byte) => byte === NEWLINE || byte === RETURN);
     this.#begun = false;
@@ -125,7 +140,7 @@ export class LogLines {
     }
   }
 
-  /** Words that are not the module's own go where they do not mix with what it printed. */
+  /** Prints a note from Skein on stderr, so that it does not mix with the module's output. */
   #note(text: string): void {
     line(this.#init.io.stderr, `${this.#label}--- ${text}`);
   }
@@ -166,7 +181,7 @@ export class LogLines {
     this.#heldAt = (this.#heldAt + 1) % tail;
   }
 
-  /** What was there is complete: from now on lines are shown as they come. */
+  /** Flushes the tail once all existing output has arrived. Later lines are shown immediately. */
   #caughtUp(): void {
     const held = this.#held;
     if (held === undefined) return;
@@ -186,8 +201,8 @@ export class LogLines {
 }
 
 /**
- * Of a line that was written over, as progress bars are, what a terminal shows in the end: the name in front would be
- * written over as well.
+ * Keeps only the text after a line's last carriage return, as from a progress bar. Otherwise the
+ * name prefix would be overwritten.
  */
 function lastWritten(line: Buffer): Buffer {
   let end = line.at(-1) === NEWLINE ? line.length - 1 : line.length;

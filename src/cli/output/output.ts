@@ -1,4 +1,4 @@
-/** `-o`: the same data for people and for programs. */
+/** The output formats of `-o`: tables for people, and JSON, YAML or names for programs. */
 import { Option } from 'commander';
 import { Document, visit } from 'yaml';
 import { hasControls } from '../../terminal/sanitize.ts';
@@ -16,14 +16,14 @@ export function isForPeople(format: Format): boolean {
   return format === 'table' || format === 'wide';
 }
 
-/** How one kind of thing is printed in each format. */
+/** Describes how to print a list in each output format. */
 export interface Listing<T> {
-  /** The whole answer, for json and yaml. */
+  /** The complete API response, for `json` and `yaml`. */
   readonly whole: unknown;
   readonly rows: readonly T[];
   readonly columns: readonly Column<T>[];
   readonly name: (row: T) => string;
-  /** Said to people when there are no rows. */
+  /** The message that replaces a table without rows. */
   readonly empty: string;
 }
 
@@ -54,7 +54,10 @@ export function printData(io: CliIo, format: 'json' | 'jsonl' | 'yaml', data: un
   );
 }
 
-/** YAML can escape a control character only within double quotes. */
+/**
+ * Encodes data as YAML. Strings with control characters are double-quoted, because YAML has escapes
+ * only in that style.
+ */
 function yamlOf(data: unknown): string {
   const document = new Document(data);
   visit(document, {
@@ -66,7 +69,7 @@ function yamlOf(data: unknown): string {
   return document.toString();
 }
 
-/** One thing: for people by `people`, for programs as data. */
+/** Prints a single object. `people` renders it for the `table` and `wide` formats. */
 export function printOne(
   io: CliIo,
   format: Format,

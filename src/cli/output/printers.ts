@@ -1,4 +1,7 @@
-/** How a followed run is shown: a repainted block on a terminal, plain lines elsewhere, events for programs. */
+/**
+ * Displays a followed run: as a live block on a terminal, as plain lines in a pipe, or as JSON
+ * events.
+ */
 import type { RunEventJson } from '../../io/http/views/events.ts';
 import type { RunJson } from '../../io/http/views/runs.ts';
 import { oneLine, painter } from './format.ts';
@@ -8,19 +11,25 @@ import { hedgeLine, liveBlock, progressLine, transitionLine } from './render.ts'
 import type { RunTracker, Transition } from '../client/tracker.ts';
 
 export interface FollowPrinter {
-  /** The run is known. */
+  /** Called once, after the run has been fetched. */
   begin(view: RunJson, tracker: RunTracker): void;
-  /** `event` is undefined when the change was read from the whole run. */
+  /**
+   * Called when a module changes phase. `event` is undefined if the change was derived from the
+   * full run view.
+   */
   changed(transition: Transition, event: RunEventJson | undefined): void;
-  /** An event of the run itself. */
+  /** Called for an event of the run as a whole. */
   runEvent(event: RunEventJson): void;
-  /** A hedge of a module starts, or one of two executions ended. */
+  /** Called when a hedged execution of a module starts, or when one of its two executions ends. */
   copy(event: RunEventJson): void;
-  /** Nothing can be placed; in words, why. '' = it can again. @param isNews another reason than before, not only a later moment. */
+  /**
+   * Called with the reason why no module can be scheduled, or '' once one can.
+   * @param isNews Whether the cause has changed, and not just its duration.
+   */
   waits(why: string, isNews: boolean): void;
-  /** The run was paused, or goes on. */
+  /** Called when the run is paused or resumed. */
   paused(on: boolean, reason: string): void;
-  /** Nothing more follows; the terminal is left as plain text. */
+  /** Stops all updates and leaves only plain text on the terminal. */
   end(): void;
 }
 
@@ -102,7 +111,10 @@ function pausedWords(on: boolean, reason: string): string {
     : 'goes on';
 }
 
-/** Finished modules scroll away above as plain lines, what runs stays below in one block. */
+/**
+ * Returns a printer that keeps the running modules in a repainted block, below the lines for
+ * finished modules.
+ */
 function livePrinter(io: CliIo): FollowPrinter {
   const paint = painter(hasColour(io, io.stdout));
   const block = io.stdout.liveBlock();

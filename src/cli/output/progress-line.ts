@@ -1,11 +1,11 @@
-/** One line on stderr that says how far something is that takes its time: nothing is said of what is done at once. */
+/** A progress line on stderr for slow operations. Quick operations print nothing. */
 import { line, type CliIo } from '../io.ts';
 
-/** Nobody reads of what takes less. */
+/** Progress is shown only after an operation has taken this long. */
 const SILENT_MS = 700;
-/** On a terminal the line is written anew so often. */
+/** The minimum interval between repaints on a terminal. */
 const REPAINT_MS = 200;
-/** A file that keeps what is said gets a line so often. */
+/** The minimum interval between lines when stderr is a pipe or file. */
 const LINE_MS = 30_000;
 
 export class ProgressLine {
@@ -20,7 +20,10 @@ export class ProgressLine {
     this.#isTerminal = io.stderr.isTTY && io.env['TERM'] !== 'dumb';
   }
 
-  /** @param text only made when it is shown. */
+  /**
+   * Updates the progress line if an update is due.
+   * @param text Called only when the line is shown.
+   */
   tell(text: () => string): void {
     const now = this.#io.now();
     const pauseMs = this.#isTerminal ? REPAINT_MS : LINE_MS;
@@ -31,7 +34,10 @@ export class ProgressLine {
     stderr.replaceLine(text());
   }
 
-  /** Whatever is printed next begins on a line of its own. @param text stays; '' = nothing does. Only where something was shown. */
+  /**
+   * Clears the progress line, if one was shown.
+   * @param text A final message to print in its place, or '' for none.
+   */
   end(text = ''): void {
     if (this.#shownAt === -Infinity) return;
     this.#shownAt = -Infinity;

@@ -1,4 +1,7 @@
-/** The words of a followed run: lines of transitions, the block of what runs now, the summary at the end. */
+/**
+ * Formats a followed run: module transitions, the live block of running modules, and the final
+ * summary.
+ */
 import { memoryAdvice, memoryText } from '../../core/lib/memory-text.ts';
 import { secondsText } from '../../core/lib/seconds-text.ts';
 import { sizeText } from '../../core/lib/size-text.ts';
@@ -22,17 +25,20 @@ import type { RunTracker, TrackedModule, Transition } from '../client/tracker.ts
 
 export type Paint = (colour: Colour, text: string) => string;
 
-/** Running modules shown in the live block; the rest is counted. */
+/** The maximum number of running modules in the live block. The others are only counted. */
 const BLOCK_ROWS_MAX = 12;
-/** Names of modules that are kept by the same. */
+/** The maximum number of names shown for modules that are waiting for the same reason. */
 const GROUP_NAMES_SHOWN_MAX = 3;
-/** Modules whose end is told at the end of a failed run. */
+/** The maximum number of failed modules whose output is shown at the end of a run. */
 const FAILURES_SHOWN_MAX = 10;
 const ADVICE_SHOWN_MAX = 5;
 const TAIL_LINES_MAX = 20;
 const BAR_WIDTH = 10;
 
-/** `00:00:02 FetchData succeeded in 00:00:02 on node1`; undefined for what needs no line (a module becomes ready). */
+/**
+ * Formats a transition, such as `00:00:02 FetchData succeeded in 00:00:02 on node1`. Returns
+ * undefined if a module merely became ready.
+ */
 export function transitionLine(
   tracker: RunTracker,
   { at, before, module }: Transition,
@@ -44,7 +50,7 @@ export function transitionLine(
     : `${paint('dim', clock(at === 0 ? 0 : at - tracker.submittedAt))} ${oneLine(module.title)} ${words}`;
 }
 
-/** `00:00:40 encode: a second copy was started on node2` */
+/** Formats a hedge event, such as `00:00:40 encode: a second copy was started on node2`. */
 export function hedgeLine(
   tracker: RunTracker,
   { at, module, title = module, node, note }: RunEventJson,
@@ -64,12 +70,13 @@ function transitionWords(
   switch (module.phase) {
     case 'claimed':
     case 'running':
-      // One with `foreach` is not claimed: its note says how many items it has.
+      // A `foreach` module is never claimed, so its attempt is 0. Its note gives the number of
+      // items.
       return `${paint('cyan', 'started')}${on}${attempt}${module.attempt === 0 ? why : ''}`;
     case 'succeeded':
       return `${paint('green', 'succeeded')} in ${clock(module.durationMs)}${on}${attempt}${why}`;
     case 'cached':
-      // Its note begins with the same word.
+      // The note also starts with "cached", so drop the repetition.
       return `${paint('green', 'cached')}${why.replace(/^: cached(?=:)/, '')}`;
     case 'failed':
       return `${paint('red', 'failed')}${on}${attempt}${why}`;
@@ -84,7 +91,10 @@ function transitionWords(
   }
 }
 
-/** `run 7f01 transcode 12/40 ▓▓▓░░░░░░░ 30% ETA 4m10s 6 nodes` */
+/**
+ * Formats the header of the live block, such as `run 7f01 transcode 12/40 ▓▓▓░░░░░░░ 30% ETA 4m10s
+ * 6 nodes`.
+ */
 function headerLine(
   view: Pick<RunJson, 'shortId' | 'name'>,
   tracker: RunTracker,
@@ -96,14 +106,14 @@ function headerLine(
   const filled = Math.floor(share * BAR_WIDTH);
   const bar = paint('green', '▓'.repeat(filled)) + '░'.repeat(BAR_WIDTH - filled);
   const elapsed = now - tracker.submittedAt;
-  // Without durations of earlier runs: as if the rest took as long as what is done.
+  // Without an estimate from earlier runs, extrapolate from the rate so far.
   const etaMs = tracker.etaMs ?? (share > 0 ? (elapsed / share) * (1 - share) : undefined);
   const eta = etaMs !== undefined && done < total ? ` ETA ${estimate(etaMs)}` : '';
   const nodes = tracker.nodeCount === 1 ? '1 node' : `${tracker.nodeCount} nodes`;
   return `${paint('bold', `run ${view.shortId} ${oneLine(view.name)}`)} ${done}/${total} ${bar} ${Math.floor(share * 100)}%${eta} ${nodes}`;
 }
 
-/** ` 42% packing`; '' when it says nothing. */
+/** Formats a module's progress, such as ` 42% packing`. Returns '' if the module reports none. */
 export function progressWords(
   progress: Pick<RunProgressJson['modules'][number], 'fraction' | 'message'> | undefined,
 ): string {
@@ -114,7 +124,7 @@ export function progressWords(
   ].join('');
 }
 
-/** Header, then one line for each running module. */
+/** Formats the live block: a header and one line for each running module. */
 export function liveBlock(
   view: Pick<RunJson, 'shortId' | 'name'>,
   tracker: RunTracker,
@@ -134,7 +144,7 @@ export function liveBlock(
   return [headerLine(view, tracker, now, paint), ...rows].join('\n');
 }
 
-/** The line that shows every 30 s, where nothing is repainted, that the run still goes on. */
+/** Formats the heartbeat line that is printed every 30 s when there is no live block. */
 export function progressLine(tracker: RunTracker, now: number): string {
   const { total, done, ready, waiting } = tracker.counts;
   const { running } = tracker;
@@ -148,7 +158,10 @@ export function progressLine(tracker: RunTracker, now: number): string {
   return `${clock(now - tracker.submittedAt)} ${done}/${total} done, ${running.length} running${shown === '' ? '' : ` (${shown})`}, ${ready} ready, ${waiting} waiting`;
 }
 
-/** Modules that had better ask for another amount of memory; none when all is well. */
+/**
+ * Lists the modules that should request a different amount of memory. The result is empty if there
+ * are none.
+ */
 export function memoryBlock({ moduleList }: Pick<RunJson, 'moduleList'>): string[] {
   const told = moduleList.filter((module) => memoryAdvice(module) !== '');
   if (told.length === 0) return [];
@@ -190,7 +203,9 @@ export function summaryBlock(run: RunJson, now: number, paint: Paint): string {
   return lines.join('\n');
 }
 
-/** How a run stands beside others, where it is not as usual; '' otherwise. */
+/**
+ * Formats the scheduling settings of a run that differ from the defaults, or returns '' if none do.
+ */
 export function policyLine(
   { policy, paused, concurrency }: Pick<RunJson, 'policy' | 'paused' | 'concurrency'>,
   now: number,
@@ -206,7 +221,7 @@ export function policyLine(
   return parts.filter((part) => part !== '').join(', ');
 }
 
-/** `b, c and 4 more`: names of a group of modules. */
+/** Formats the names in a group of modules, such as `b, c and 4 more`. */
 export function groupNames({
   modules,
   titles = modules,
@@ -218,7 +233,7 @@ export function groupNames({
     : shown.join(', ');
 }
 
-/** One line for each node: what it could do for a module. */
+/** Returns one line per node that explains whether it can run the module. */
 export function explainedLines(nodes: ModuleExplanationJson['nodes']): string[] {
   const lines = nodes
     .slice(0, EXPLAINED_NODES_MAX)
@@ -228,9 +243,12 @@ export function explainedLines(nodes: ModuleExplanationJson['nodes']): string[] 
     : lines;
 }
 
-/** Where a module goes and why, with what each node would cost; nothing when nobody knows. */
+/**
+ * Formats a module's placement, the reason for it, and the estimated cost on each node. The result
+ * is empty if the placement is unknown.
+ */
 export function placementLines(placement: ModuleExplanationJson['placement']): string[] {
-  // Where no node fits, each has said so.
+  // If no node fits, the lines for the individual nodes already give the reasons.
   if (placement === null || placement.nodes.length === 0) return [];
   const { node, why, nodes } = placement;
   const shown = nodes.slice(0, EXPLAINED_NODES_MAX);
@@ -258,7 +276,7 @@ function spanText(ms: number | null): string {
   return ms === null ? 'unknown' : secondsText(ms);
 }
 
-/** Why the ready modules of a run are not running. */
+/** Explains why the ready modules of a run are not running, in one block per group. */
 export function explainedBlocks({ groups }: RunExplanationJson): string[] {
   return groups.map((group) =>
     [
@@ -270,15 +288,16 @@ export function explainedBlocks({ groups }: RunExplanationJson): string[] {
 }
 
 /**
- * Each failed module with the end of its output, unless that was shown.
- * @param groups fold the output as GitHub Actions understands it.
+ * Returns a block for each failed module, with the last lines of its output unless `tails` is
+ * false.
+ * @param groups Whether to fold the output with the `::group::` commands of GitHub Actions.
  */
 export function failureBlocks(
   run: RunJson,
   paint: Paint,
   { groups = false, tails = true } = {},
 ): string[] {
-  // What the run failed for comes first.
+  // Modules that failed the run come before those with `continue-on-error`.
   const failed = run.moduleList
     .filter((module) => module.phase === 'failed')
     .toSorted((a, b) => Number(a.continueOnError ?? false) - Number(b.continueOnError ?? false));

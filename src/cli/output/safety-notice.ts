@@ -1,15 +1,18 @@
 /**
- * Tells once, when the cluster has settled after the start of this node, which machines may be lost: whoever starts a second one
- * learns what that gives, and what a third one would.
+ * Logs once how many nodes can fail, after the cluster has settled following this node's start. A
+ * user who adds a second node thereby learns what it provides, and what a third one would.
  */
 import type { RunningNode } from '../../io/running-node.ts';
 import type { Observer } from '../../ports/observer.ts';
 
 const LOOK_MS = 1000;
-/** The same was seen so often: nobody is about to join or to vote any more. */
+/** The cluster counts as settled after this many consecutive polls with the same result. */
 const LOOKS_MIN = 4;
 
-/** @returns ends it. */
+/**
+ * Starts polling the cluster status.
+ * @returns A function that stops the polling.
+ */
 export function tellSafety(
   api: Pick<RunningNode['api'], 'status'>,
   observer: Observer,

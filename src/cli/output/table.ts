@@ -1,11 +1,14 @@
-/** Tables as kubectl prints them: upper-case heads, columns apart by three spaces, nothing else. */
+/**
+ * Formats tables as kubectl does: upper-case headings, three spaces between columns, and no
+ * borders.
+ */
 import stringWidth from 'string-width';
 import { sanitize } from '../../terminal/sanitize.ts';
 
 export interface Column<T> {
   readonly head: string;
   readonly cell: (row: T) => string;
-  /** Only with `-o wide`. */
+  /** Whether the column is shown only with `-o wide`. */
   readonly wide?: boolean;
 }
 
@@ -15,7 +18,8 @@ export function table<T>(rows: readonly T[], columns: readonly Column<T>[], wide
   const shown = columns.filter((column) => wide || column.wide !== true);
   const lines = [
     shown.map((column) => column.head),
-    // Cells are sanitised before they are measured, and cannot start a row of their own.
+    // Cells are sanitised before they are measured, and newlines are replaced so that a cell cannot
+    // fake a row.
     ...rows.map((row) =>
       shown.map((column) => sanitize(column.cell(row)).replaceAll(/[\t\n]/g, ' ') || '-'),
     ),

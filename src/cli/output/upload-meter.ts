@@ -1,4 +1,4 @@
-/** How much of the files that go to a node has been sent. */
+/** Shows the progress of file uploads on stderr. */
 import { Readable } from 'node:stream';
 import { estimate, size } from './format.ts';
 import type { SourceProgress } from '../../pipeline/files/submit-source.ts';
@@ -19,7 +19,11 @@ export class UploadMeter {
     this.#began = io.now();
   }
 
-  /** Counts a file. @returns wraps what is read of it, from a byte on: after a cut it may begin anew. */
+  /**
+   * Adds a file to the total.
+   * @returns A function that wraps the file's stream to count its bytes. Call it again with the new
+   * offset when the upload resumes.
+   */
   add(bytes: number): (offset: number, content: Readable) => Readable {
     this.#total += bytes;
     let at = 0;
@@ -34,7 +38,10 @@ export class UploadMeter {
     };
   }
 
-  /** The files beside the pipeline: most of them may be there already. */
+  /**
+   * Shows the progress of scanning the pipeline's source files, most of which the node may already
+   * have.
+   */
   source(progress: SourceProgress): void {
     const { files, done, leftOut } = progress;
     this.#source = done < files ? progress : undefined;
@@ -44,12 +51,12 @@ export class UploadMeter {
     } else if (done < files) this.#line.tell(() => this.#text());
   }
 
-  /** All is sent, or nothing more will be. */
+  /** Clears the progress line when the uploads have completed or failed. */
   end(): void {
     this.#line.end();
   }
 
-  /** `sent 1.2 GiB of 4 GiB (30%), 2m10s left` */
+  /** Formats the progress, such as `sent 1.2 GiB of 4 GiB (30%), 2m10s left`. */
   #text(): string {
     if (this.#source !== undefined) return sourceText(this.#source);
     const share = this.#total === 0 ? 1 : this.#sent / this.#total;
@@ -65,7 +72,7 @@ function sourceText({ files, bytes, done }: SourceProgress): string {
   return `source: looked at ${share} (${size(bytes)}), sending what is new`;
 }
 
-/** Named one by one. */
+/** The maximum number of skipped source files that are listed by name. */
 const NAMED_MAX = 3;
 
 function leftOutText(names: readonly string[]): string {
