@@ -2,7 +2,7 @@
  * The simulated world: nodes running the production runtime on simulated ports, watched by the checkers. Boots, kills,
  * pauses; decides nothing about when.
  */
-import { evaluateCondition } from '../src/pipeline/compile/condition.ts';
+import { evaluateCondition } from '../src/pipeline/expressions/condition.ts';
 import { COMPUTING_FUNCTION } from './workload/bundles.ts';
 import { nodeId, type CellId, type NodeId } from '../src/core/lib/ids.ts';
 import { STEPS_PER_SLICE } from '../src/core/lib/slice.ts';

@@ -2,7 +2,7 @@
  * Of two machines that are apart, the one that led gets as far as a deployment. The other one has not even judged the condition
  * before it when they meet, and must not deploy again.
  */
-import { compileCondition } from '../../src/pipeline/compile/condition.ts';
+import { compileCondition } from '../../src/pipeline/expressions/condition.ts';
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 import { demandOneCell } from './two-clusters.ts';

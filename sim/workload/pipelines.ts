@@ -1,7 +1,7 @@
 /** Random small pipelines for the workload. */
 import type { ForeachSource } from '../../src/core/cell/spec/foreach-spec.ts';
 import type { ModuleSpec, RunSpec } from '../../src/core/cell/spec/types.ts';
-import { compileCondition } from '../../src/pipeline/compile/condition.ts';
+import { compileCondition } from '../../src/pipeline/expressions/condition.ts';
 import {
   LIST_VARIABLE,
   MEMORY_VARIABLE,

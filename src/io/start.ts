@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { randomBytes } from 'node:crypto';
 import type { Capabilities } from '../core/cell/spec/types.ts';
 import type { NodeOptions } from '../options.ts';
-import { evaluateCondition } from '../pipeline/compile/condition.ts';
+import { evaluateCondition } from '../pipeline/expressions/condition.ts';
 import { emptyReads } from '../pipeline/check/unset-values.ts';
 import { evaluateEnv } from '../pipeline/expressions/expressions.ts';
 import type { Clock } from '../ports/clock.ts';

@@ -4,7 +4,7 @@
  */
 import type { Json } from '../records/json.ts';
 import type { ModuleWords } from '../records/module.ts';
-import type { cacheEnds, cachePolicies, retryErrors } from './model/keys.ts';
+import type { cacheEnds, cachePolicies, retryErrors } from './fields/keys.ts';
 
 /** `500ms`, `10s`, `5m`, `2h`, `7d`. */
 export type Duration = `${number}${'ms' | 's' | 'm' | 'h' | 'd'}`;

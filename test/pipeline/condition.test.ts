@@ -5,7 +5,7 @@ import { CANCELLED, FAILURE, SKIPPED, SUCCESS } from '../../src/core/cell/state/
 import { UNDER_ALL } from '../../src/core/cell/spec/limits.ts';
 import { plainSuccess } from '../../src/core/cell/state/dependency-results.ts';
 import { drained } from '../../src/core/lib/slice.ts';
-import { compileCondition, evaluateCondition } from '../../src/pipeline/compile/condition.ts';
+import { compileCondition, evaluateCondition } from '../../src/pipeline/expressions/condition.ts';
 
 test('what reads parameters only is settled for each way in which the needs may end', () => {
   const params = { go: true, count: 0 };

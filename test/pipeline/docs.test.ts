@@ -15,9 +15,9 @@ import {
   pipelineKeys,
   requiresKeys,
   retryKeys,
-} from '../../src/pipeline/model/keys.ts';
+} from '../../src/pipeline/fields/keys.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
-import type { Pipeline } from '../../src/pipeline/model/model.ts';
+import type { Pipeline } from '../../src/pipeline/model.ts';
 import { pipelinePages } from '../docs/support/pages.ts';
 import { folderWith, repository } from './helpers.ts';
 

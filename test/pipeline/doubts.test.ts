@@ -5,7 +5,7 @@ import test from 'node:test';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { doubtsOf } from '../../src/pipeline/check/warnings.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
-import type { Params, Pipeline } from '../../src/pipeline/model/model.ts';
+import type { Params, Pipeline } from '../../src/pipeline/model.ts';
 import { folderWith, load } from './helpers.ts';
 
 async function doubtsIn(pipeline: Pipeline, params: Params = {}): Promise<string> {

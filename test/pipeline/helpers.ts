@@ -6,7 +6,7 @@ import path from 'node:path';
 import type { TestContext } from 'node:test';
 import { SkeinError } from '../../src/errors.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
-import type { Pipeline } from '../../src/pipeline/model/model.ts';
+import type { Pipeline } from '../../src/pipeline/model.ts';
 import type { Problem } from '../../src/pipeline/text/problems.ts';
 
 export const repository = path.resolve(import.meta.dirname, '../..');

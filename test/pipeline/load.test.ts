@@ -6,7 +6,7 @@ import { Ajv } from 'ajv';
 import { parse } from 'yaml';
 import { definePipeline } from '../../src/pipeline/builder.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
-import type { Pipeline } from '../../src/pipeline/model/model.ts';
+import type { Pipeline } from '../../src/pipeline/model.ts';
 import { pipelineSchema } from '../../src/pipeline/print/schema.ts';
 import { pipelineToJson } from '../../src/pipeline/print/to-json.ts';
 import { goodCorpus } from './good-corpus.ts';

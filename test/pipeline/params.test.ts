@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { Json } from '../../src/core/cell/spec/types.ts';
 import { readParamsText } from '../../src/pipeline/text/params-text.ts';
-import { resolveParams } from '../../src/pipeline/model/params.ts';
+import { resolveParams } from '../../src/pipeline/params/resolve.ts';
 import { failure, load } from './helpers.ts';
 
 const pipeline = await load(`

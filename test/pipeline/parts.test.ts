@@ -4,7 +4,7 @@ import path from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
-import type { Pipeline, PipelineModule } from '../../src/pipeline/model/model.ts';
+import type { Pipeline, PipelineModule } from '../../src/pipeline/model.ts';
 import { failure, folderWith } from './helpers.ts';
 
 const pack = `

@@ -5,7 +5,7 @@ import { readdirSync } from 'node:fs';
 import path from 'node:path';
 import test from 'node:test';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
-import { interpreterOf } from '../../src/pipeline/compile/shebang.ts';
+import { interpreterOf } from '../../src/pipeline/fields/module/action/shebang.ts';
 import { folderWith, load } from './helpers.ts';
 
 test('the program that is named', () => {

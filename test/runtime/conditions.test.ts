@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { Decision } from '../../src/core/cell/spec/types.ts';
 import type { RunNumber } from '../../src/core/lib/ids.ts';
-import { compileCondition, evaluateCondition } from '../../src/pipeline/compile/condition.ts';
+import { compileCondition, evaluateCondition } from '../../src/pipeline/expressions/condition.ts';
 import { Conditions } from '../../src/runtime/leader/conditions.ts';
 import { module, TestCell, type ModuleSketch } from '../core/cell/cells.ts';
 import { FakeContext } from './fake-context.ts';

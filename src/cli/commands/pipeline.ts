@@ -51,7 +51,7 @@ export const addPipeline: AddVerb = (program, context) => {
   ).action(
     action(context, async (file: string, flags: GraphFlags): Promise<ExitCode> => {
       const [{ formatGraph }, spec] = await Promise.all([
-        import('../../pipeline/model/graph.ts'),
+        import('../../pipeline/print/graph.ts'),
         compileFile(io, file, flags),
       ]);
       const graph = formatGraph(spec, flags.format);

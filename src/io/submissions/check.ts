@@ -6,7 +6,7 @@ import { unplaceable, type OfferedNode } from '../../core/plan/explain/unplaceab
 import { planWaves } from '../../core/plan/preview/waves.ts';
 import { isSkeinError, type SkeinError } from '../../errors.ts';
 import { compileRun } from '../../pipeline/compile/compile.ts';
-import type { Pipeline } from '../../pipeline/model/model.ts';
+import type { Pipeline } from '../../pipeline/model.ts';
 import { isFileType } from '../../pipeline/files/param-files.ts';
 import { withOverrides } from '../../pipeline/compile/policy.ts';
 import { wordsOf } from '../../records/module.ts';

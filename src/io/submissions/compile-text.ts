@@ -3,7 +3,7 @@ import type { Json, RunSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
 import { compileRun, type CompileOptions } from '../../pipeline/compile/compile.ts';
 import { loadPipeline } from '../../pipeline/load.ts';
-import type { Pipeline } from '../../pipeline/model/model.ts';
+import type { Pipeline } from '../../pipeline/model.ts';
 import { withOrigin, type Beside } from '../../pipeline/compile/origin.ts';
 import type { BlobPlace } from '../../pipeline/files/param-files.ts';
 

@@ -1,11 +1,11 @@
 /** From what was written to a checked pipeline: reads every key, then what only the whole can tell (names, cycles). */
 import { shellFile } from '../../core/lib/shell-word.ts';
-import { checkEnv, envValues, type EnvDraft } from '../fields/env.ts';
-import { checkInputs } from '../fields/files.ts';
-import { checkConcurrency } from '../fields/concurrency.ts';
-import { checkOpenWords } from '../fields/deferred-values.ts';
-import { checkConditionOf } from '../fields/condition.ts';
-import { checkForeachSources, fileParam } from '../fields/foreach.ts';
+import { checkEnv, envValues, type EnvDraft } from '../fields/module/env.ts';
+import { checkInputs } from '../fields/module/files.ts';
+import { checkConcurrency } from '../fields/pipeline/concurrency.ts';
+import { checkOpenWords } from '../fields/module/deferred-values.ts';
+import { checkConditionOf } from '../fields/module/condition.ts';
+import { checkForeachSources, fileParam } from '../fields/module/items/foreach.ts';
 import { isFileType } from '../files/param-files.ts';
 import { NO_ENV_FILES, type EnvFiles } from '../files/env-files.ts';
 import { checkGraph } from './graph.ts';
@@ -15,24 +15,24 @@ import {
   checkOutputValues,
   isOneName,
   type OutputsDraft,
-} from '../fields/outputs.ts';
-import { checkParams } from '../fields/params.ts';
-import type { PartDraft } from '../fields/uses.ts';
-import { checkRunPolicy } from '../fields/policy.ts';
-import { checkSource, commonSource, type CommonSource } from '../fields/source.ts';
+} from '../fields/pipeline/outputs.ts';
+import { checkParams } from '../fields/pipeline/params.ts';
+import type { PartDraft } from '../fields/module/action/with.ts';
+import { checkRunPolicy } from '../fields/module/policy.ts';
+import { checkSource, commonSource, type CommonSource } from '../fields/module/source.ts';
 import { describe, Fields } from '../text/map-reader.ts';
 import type { InputMap, InputNode } from '../text/input.ts';
-import { foreignPipelineKeys, laterPipelineKeys, pipelineKeys } from '../model/keys.ts';
+import { foreignPipelineKeys, laterPipelineKeys, pipelineKeys } from '../fields/keys.ts';
 import { NAME_LENGTH_MAX, PIPELINE_MODULES_MAX } from '../limits.ts';
-import type { Params, ParamSpec, Pipeline, PipelineModule } from '../model/model.ts';
+import type { Params, ParamSpec, Pipeline, PipelineModule } from '../model.ts';
 import { NO_PARTS, type Parts } from '../reusable/load.ts';
 import { NOWHERE, quote, type Problems, type Span } from '../text/problems.ts';
 import type { UsedPart } from '../reusable/copies.ts';
 import { putParts } from '../reusable/expand.ts';
 import { renamedTemplate } from '../expressions/renaming.ts';
-import { checkCommand, checkEnvCircles, checkTemplate, type Scope } from './references.ts';
+import { checkCommand, checkEnvCircles, checkTemplate, type Scope } from '../fields/references.ts';
 import { matrixAsItem, withItemsOfMatrix } from '../reusable/rewrite-module.ts';
-import { checkDefaults } from '../model/shell.ts';
+import { checkDefaults } from '../fields/module/action/shell.ts';
 
 export interface Source {
   readonly file: string;

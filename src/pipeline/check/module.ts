@@ -1,21 +1,21 @@
 /** Reads one module: its action, needs, requirements and limits. */
 import { GRACE_MS_MAX } from '../../core/cell/spec/limits.ts';
-import { checkEnv, type EnvDraft } from '../fields/env.ts';
+import { checkEnv, type EnvDraft } from '../fields/module/env.ts';
 import type { EnvFiles } from '../files/env-files.ts';
-import { checkCache, type CacheDraft } from '../fields/cache.ts';
-import { checkCheckpoint } from '../fields/checkpoint.ts';
-import { checkIf, type ConditionDraft } from '../fields/condition.ts';
-import { checkFiles, type FilesDraft } from '../fields/files.ts';
-import { checkForeach, type ForeachDraft } from '../fields/foreach.ts';
-import { checkStrategy } from '../fields/strategy.ts';
-import { withRequires } from '../compile/item-requires.ts';
-import { checkPart, filesOfPart, type PartDraft } from '../fields/uses.ts';
-import { checkModulePolicy } from '../fields/policy.ts';
-import { checkRequires } from '../fields/requires.ts';
-import { checkRetry } from '../fields/retry.ts';
+import { checkCache, type CacheDraft } from '../fields/module/cache.ts';
+import { checkCheckpoint } from '../fields/module/checkpoint.ts';
+import { checkIf, type ConditionDraft } from '../fields/module/condition.ts';
+import { checkFiles, type FilesDraft } from '../fields/module/files.ts';
+import { checkForeach, type ForeachDraft } from '../fields/module/items/foreach.ts';
+import { checkStrategy } from '../fields/module/items/strategy.ts';
+import { withRequires } from '../fields/module/items/item-requires.ts';
+import { checkPart, filesOfPart, type PartDraft } from '../fields/module/action/with.ts';
+import { checkModulePolicy } from '../fields/module/policy.ts';
+import { checkRequires } from '../fields/module/requires.ts';
+import { checkRetry } from '../fields/module/retry.ts';
 import { bytesOf, describe, Fields, isReserved } from '../text/map-reader.ts';
 import type { InputEntry } from '../text/input.ts';
-import { foreignModuleKeys, laterModuleKeys, moduleKeys, runKeys } from '../model/keys.ts';
+import { foreignModuleKeys, laterModuleKeys, moduleKeys, runKeys } from '../fields/keys.ts';
 import {
   COMMAND_BYTES_MAX,
   NAME_LENGTH_MAX,
@@ -29,14 +29,14 @@ import {
   type PipelineAction,
   type PipelineModule,
   type Service,
-} from '../model/model.ts';
-import { takeOpenWords, type OpenDraft } from '../fields/deferred-values.ts';
+} from '../model.ts';
+import { takeOpenWords, type OpenDraft } from '../fields/module/deferred-values.ts';
 import { isPart, type Parts } from '../reusable/load.ts';
-import { checkModuleSource } from '../fields/source.ts';
-import { checkWords } from '../fields/declared.ts';
+import { checkModuleSource } from '../fields/module/source.ts';
+import { checkWords } from '../fields/module/declared.ts';
 import { quote, type Problems, type Span } from '../text/problems.ts';
-import { checkServices } from '../fields/services.ts';
-import { checkRunSettings, type RunSettings } from '../model/shell.ts';
+import { checkServices } from '../fields/module/action/services.ts';
+import { checkRunSettings, type RunSettings } from '../fields/module/action/shell.ts';
 
 export interface ModuleDraft {
   readonly module: PipelineModule;

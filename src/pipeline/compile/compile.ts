@@ -16,20 +16,26 @@ import { wordsOf, type KeyedCache } from '../../records/module.ts';
 import { checkBeside } from '../files/missing-sources.ts';
 import { bundleWithin, type Bundle } from '../files/bundle.ts';
 import { concurrencyField } from './concurrency.ts';
-import { compileCondition } from './condition.ts';
+import { compileCondition } from '../expressions/condition.ts';
 import type { Beside } from './origin.ts';
 import { BUNDLES_MAX } from '../limits.ts';
 import { expandPipeline, withParts } from '../load.ts';
 import { nearFile } from '../reusable/suggest-file.ts';
 import { onlyModules, wantedItems } from './only.ts';
 import { withOnlyItems } from './only-items.ts';
-import { withOpenWords } from '../fields/deferred-values.ts';
-import { requiresOfItems } from './item-requires.ts';
-import { combinations, isStoodFor, sourceOfParams, withFields, type GivenParams } from './lists.ts';
-import type { Pipeline, PipelineForeach, PipelineInput, PipelineModule } from '../model/model.ts';
-import { withWrittenNumbers, writtenNumbers } from '../model/number-params.ts';
+import { withOpenWords } from '../fields/module/deferred-values.ts';
+import { requiresOfItems } from '../fields/module/items/item-requires.ts';
+import {
+  combinations,
+  isStoodFor,
+  sourceOfParams,
+  withFields,
+  type GivenParams,
+} from '../fields/module/items/lists.ts';
+import type { Pipeline, PipelineForeach, PipelineInput, PipelineModule } from '../model.ts';
+import { withWrittenNumbers, writtenNumbers } from '../params/number-params.ts';
 import { requiringOwnTools } from './builtin-tools.ts';
-import { resolveParams } from '../model/params.ts';
+import { resolveParams } from '../params/resolve.ts';
 import { putBundles, type PutBundle } from '../files/submit-bundles.ts';
 import {
   namesOfFiles,
@@ -38,12 +44,12 @@ import {
   type FileOptions,
   type WantedFiles,
 } from '../files/submit-files.ts';
-import { fileParam } from '../fields/foreach.ts';
+import { fileParam } from '../fields/module/items/foreach.ts';
 import { foundSource, putSource } from '../files/submit-source.ts';
 import { modulePolicyField, runPolicyField } from './policy.ts';
 import { didYouMean, NOWHERE, Problems, quote, type ProblemDetail } from '../text/problems.ts';
-import { compileCommand } from './command.ts';
-import { readsAny, standInsFor } from './placeholders.ts';
+import { compileCommand } from '../fields/module/action/command.ts';
+import { readsAny, standInsFor } from '../params/placeholders.ts';
 import { suggest } from '../text/suggest.ts';
 import { WorkLimit } from '../work-limit.ts';
 

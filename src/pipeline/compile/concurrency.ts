@@ -4,10 +4,10 @@ import { SkeinError } from '../../errors.ts';
 import { hasExpression, parseTemplate } from '../expressions/syntax.ts';
 import { evaluateEnv } from '../expressions/expressions.ts';
 import { NAME_LENGTH_MAX } from '../limits.ts';
-import type { Pipeline } from '../model/model.ts';
-import { withWrittenNumbers } from '../model/number-params.ts';
+import type { Pipeline } from '../model.ts';
+import { withWrittenNumbers } from '../params/number-params.ts';
 import { quote } from '../text/problems.ts';
-import { readsAny } from './placeholders.ts';
+import { readsAny } from '../params/placeholders.ts';
 
 interface Given {
   readonly params: Readonly<Record<string, Json>>;

@@ -1,6 +1,6 @@
 /** Some modules of a pipeline, with all that they need: `skein run FILE --only MODULE`. */
 import { SkeinError } from '../../errors.ts';
-import type { Pipeline, PipelineModule } from '../model/model.ts';
+import type { Pipeline, PipelineModule } from '../model.ts';
 import { didYouMean, quote } from '../text/problems.ts';
 import { suggest } from '../text/suggest.ts';
 

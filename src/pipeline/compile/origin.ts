@@ -8,9 +8,9 @@ import path from 'node:path';
 import type { FilesRef, Json, RunSpec } from '../../core/cell/spec/types.ts';
 import { declaredParams, isSourceParam } from '../../core/cell/spec/source.ts';
 import { BUNDLES_MAX, BUNDLE_IN_LOG_BYTES_MAX } from '../limits.ts';
-import type { Pipeline } from '../model/model.ts';
+import type { Pipeline } from '../model.ts';
 import { pipelineToJson } from '../print/to-json.ts';
-import { writtenNumbers } from '../model/number-params.ts';
+import { writtenNumbers } from '../params/number-params.ts';
 import type { BlobPlace } from '../files/param-files.ts';
 import { putBundles, type PutBundle } from '../files/submit-bundles.ts';
 

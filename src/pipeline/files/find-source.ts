@@ -7,7 +7,7 @@ import { setImmediate } from 'node:timers/promises';
 import { marksOf } from '../../core/cell/spec/files.ts';
 import type { FileMarks } from '../../core/cell/spec/types.ts';
 import { sizeText } from '../../core/lib/size-text.ts';
-import { plainPath } from '../fields/source.ts';
+import { plainPath } from '../fields/module/source.ts';
 import { IgnoreRules, patternFrom, repositoryOf } from './ignore-rules.ts';
 import { SOURCE_BYTES_MAX, SOURCE_FILES_MAX } from '../limits.ts';
 import { quote } from '../text/problems.ts';

@@ -5,10 +5,10 @@
 import { lstatSync } from 'node:fs';
 import path from 'node:path';
 import type { FoundSource } from './find-source.ts';
-import type { Pipeline, PipelineModule } from '../model/model.ts';
+import type { Pipeline, PipelineModule } from '../model.ts';
 import { NOWHERE, Problems, quote } from '../text/problems.ts';
 import { hasExpression } from '../expressions/syntax.ts';
-import { programOf } from '../model/shell.ts';
+import { programOf } from '../fields/module/action/shell.ts';
 
 /** Programs whose first argument that is no option is the file that they execute. */
 const interpreters =

@@ -10,7 +10,7 @@ import type {
 import type { Cid } from '../../core/lib/ids.ts';
 import type { LocalFile } from './find-source.ts';
 import { PARAM_PATHS_MAX } from '../limits.ts';
-import type { ParamType } from '../model/model.ts';
+import type { ParamType } from '../model.ts';
 
 export type FileParamType = Extract<ParamType, 'file' | 'files'>;
 

@@ -5,7 +5,7 @@ import { fileNames } from '../../core/cell/spec/file-names.ts';
 import type { BlobFile, FilesRef, FileTree, Json } from '../../core/cell/spec/types.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import { FilesProblem, findFiles, stillTheSame, type FoundTree } from './find-files.ts';
-import type { Pipeline } from '../model/model.ts';
+import type { Pipeline } from '../model.ts';
 import {
   isFileType,
   readGivenFiles,

@@ -4,7 +4,7 @@ import { sourceParam } from '../../core/cell/spec/source.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import { findSource, SourceProblem, type FoundSource, type LocalFile } from './find-source.ts';
 import { SOURCE_FOLDERS_MAX } from '../limits.ts';
-import type { Pipeline } from '../model/model.ts';
+import type { Pipeline } from '../model.ts';
 import type { BlobPlace, NamedBlob } from './param-files.ts';
 import { Problems, quote } from '../text/problems.ts';
 import { isIn, sourceTree } from './source-tree.ts';

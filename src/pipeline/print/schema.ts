@@ -27,7 +27,7 @@ import {
   paramTypes,
   queueWords,
   retryErrors,
-} from '../model/keys.ts';
+} from '../fields/keys.ts';
 import {
   ATTEMPTS_MAX,
   COMMAND_BYTES_MAX,

@@ -15,7 +15,7 @@ import type {
   PipelineInput,
   PipelineModule,
   Service,
-} from '../model/model.ts';
+} from '../model.ts';
 
 /** A pipeline whose modules are generated must be expanded before. */
 export function pipelineToJson({

@@ -7,14 +7,14 @@ import { clip } from '../../core/cell/state/mutate.ts';
 import type { Json } from '../../core/cell/spec/types.ts';
 import { rawNumber, type Noted } from '../../core/lib/written.ts';
 import { isSkeinError } from '../../errors.ts';
-import { faultOf, type PartDraft } from '../fields/uses.ts';
+import { faultOf, type PartDraft } from '../fields/module/action/with.ts';
 import { hasExpression } from '../expressions/syntax.ts';
 import { evaluateEnv } from '../expressions/expressions.ts';
 import { NAME_LENGTH_MAX, PIPELINE_MODULES_MAX } from '../limits.ts';
-import { combinations, sourceOfParams, type GivenParams } from '../compile/lists.ts';
-import type { Pipeline, PipelineForeach, PipelineModule } from '../model/model.ts';
+import { combinations, sourceOfParams, type GivenParams } from '../fields/module/items/lists.ts';
+import type { Pipeline, PipelineForeach, PipelineModule } from '../model.ts';
 import { isFileType } from '../files/param-files.ts';
-import { resolveParams } from '../model/params.ts';
+import { resolveParams } from '../params/resolve.ts';
 import { quote, type Problems, type Span } from '../text/problems.ts';
 import {
   asTemplate,
@@ -24,7 +24,7 @@ import {
   renamedTemplate,
   type Rename,
 } from '../expressions/renaming.ts';
-import { readsAny, standInsFor } from '../compile/placeholders.ts';
+import { readsAny, standInsFor } from '../params/placeholders.ts';
 import { chargePipeline, PipelineTooLarge } from '../work-limit.ts';
 
 export interface UsedPart extends PartDraft {

@@ -8,9 +8,9 @@ import { NEEDS_PER_RUN_MAX } from '../../core/cell/spec/limits.ts';
 import { ordinaryRun } from '../../core/cell/spec/policy.ts';
 import { isAsWritten } from '../../core/lib/written.ts';
 import { isSkeinError } from '../../errors.ts';
-import { isOneName } from '../fields/outputs.ts';
+import { isOneName } from '../fields/pipeline/outputs.ts';
 import type { Matrix, MatrixList } from '../../core/lib/matrix.ts';
-import { expressionSource } from '../fields/foreach.ts';
+import { expressionSource } from '../fields/module/items/foreach.ts';
 import { ExpressionProblem, hasExpression } from '../expressions/syntax.ts';
 import type {
   ParamSpec,
@@ -19,8 +19,8 @@ import type {
   PipelineInput,
   PipelineModule,
   RunAction,
-} from '../model/model.ts';
-import { renamedNode } from '../compile/item-requires.ts';
+} from '../model.ts';
+import { renamedNode } from '../fields/module/items/item-requires.ts';
 import { NAME_LENGTH_MAX } from '../limits.ts';
 import { isFileType } from '../files/param-files.ts';
 import { NOWHERE, Problems, quote } from '../text/problems.ts';

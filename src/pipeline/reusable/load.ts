@@ -1,9 +1,9 @@
 /** Pipelines that modules of another one name with `uses: ./other.yaml`: finds and reads them, before anything is checked. */
 import { stat } from 'node:fs/promises';
 import path from 'node:path';
-import type { CommonSource } from '../fields/source.ts';
+import type { CommonSource } from '../fields/module/source.ts';
 import type { InputMap, InputNode } from '../text/input.ts';
-import type { Pipeline } from '../model/model.ts';
+import type { Pipeline } from '../model.ts';
 import { nearFile } from './suggest-file.ts';
 import { quote, type Problems, type Span } from '../text/problems.ts';
 

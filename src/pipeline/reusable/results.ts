@@ -1,5 +1,5 @@
 /** What others see of a part whose modules stand in place of one: how it has ended, what it gives, what comes last in it. */
-import type { PipelineModule } from '../model/model.ts';
+import type { PipelineModule } from '../model.ts';
 import { chargeParts, type PartCopy } from './copies.ts';
 import type { PartCondition } from './conditions.ts';
 import { literal } from '../expressions/renaming.ts';

@@ -1,5 +1,5 @@
 /** A module whose expressions say the same in other names. */
-import type { PipelineModule } from '../model/model.ts';
+import type { PipelineModule } from '../model.ts';
 import { renamed, renamedTemplate, type Rename } from '../expressions/renaming.ts';
 
 /** All texts with expressions, but for files, lists and `requires`, which have forms of their own. */

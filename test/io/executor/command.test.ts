@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import test from 'node:test';
 import { SkeinError } from '../../../src/errors.ts';
 import { plainSuccess } from '../../../src/core/cell/state/dependency-results.ts';
-import { asScriptFile } from '../../../src/pipeline/compile/shebang.ts';
+import { asScriptFile } from '../../../src/pipeline/fields/module/action/shebang.ts';
 import { bench, command, onlyPipesIn, temporaryFolder, until } from './harness.ts';
 
 test('a command gets its environment and gives values, tail and exit code', async (t) => {

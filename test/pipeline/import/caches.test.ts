@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
-import type { PipelineModule } from '../../../src/pipeline/model/model.ts';
+import type { PipelineModule } from '../../../src/pipeline/model.ts';
 import { importWritten } from './written.ts';
 
 async function imported(t: TestContext, text: string): Promise<readonly PipelineModule[]> {

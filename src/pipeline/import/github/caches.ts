@@ -1,6 +1,6 @@
 /** `actions/cache`, and what actions that install a program keep: the caches of a module. */
 import type { InputNode } from '../../text/input.ts';
-import { homeCache } from '../../fields/home-caches.ts';
+import { homeCache } from '../../fields/module/home-caches.ts';
 import { quote } from '../../text/problems.ts';
 import { literal } from '../../expressions/renaming.ts';
 import { at, has, namedIn, textAt, textOf } from '../node.ts';

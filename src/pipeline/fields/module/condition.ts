@@ -1,12 +1,12 @@
 /** Reads `if` and `continue-on-error` of a module. */
-import { SUCCESS } from '../../core/cell/state/conditions.ts';
-import { CONDITION_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
-import type { Condition } from '../../core/cell/spec/types.ts';
-import { compileCondition } from '../compile/condition.ts';
-import { ExpressionProblem, hasExpression, parseTemplate } from '../expressions/syntax.ts';
-import type { Fields } from '../text/map-reader.ts';
-import { quote, type Problems, type Span } from '../text/problems.ts';
-import { checkCondition, type Scope } from '../check/references.ts';
+import { SUCCESS } from '../../../core/cell/state/conditions.ts';
+import { CONDITION_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
+import type { Condition } from '../../../core/cell/spec/types.ts';
+import { compileCondition } from '../../expressions/condition.ts';
+import { ExpressionProblem, hasExpression, parseTemplate } from '../../expressions/syntax.ts';
+import type { Fields } from '../../text/map-reader.ts';
+import { quote, type Problems, type Span } from '../../text/problems.ts';
+import { checkCondition, type Scope } from '../references.ts';
 
 export interface ConditionDraft {
   /** The expression, without `${{ }}`. */

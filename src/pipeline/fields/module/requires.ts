@@ -1,12 +1,12 @@
 /** Reads `requires`: what a node must have to execute a module. */
-import type { Requires } from '../../core/cell/spec/types.ts';
-import { isVersionRange } from '../../core/lib/version-range.ts';
-import { describe, Fields, isReserved } from '../text/map-reader.ts';
-import { archNames, laterRequiresKeys, osNames, requiresKeys } from '../model/keys.ts';
-import { CPU_MAX, CPU_MIN, REQUIRES_MAX } from '../limits.ts';
-import { DEFAULT_REQUIRES } from '../model/model.ts';
-import { didYouMean, quote, type Problems } from '../text/problems.ts';
-import { suggest } from '../text/suggest.ts';
+import type { Requires } from '../../../core/cell/spec/types.ts';
+import { isVersionRange } from '../../../core/lib/version-range.ts';
+import { describe, Fields, isReserved } from '../../text/map-reader.ts';
+import { archNames, laterRequiresKeys, osNames, requiresKeys } from '../keys.ts';
+import { CPU_MAX, CPU_MIN, REQUIRES_MAX } from '../../limits.ts';
+import { DEFAULT_REQUIRES } from '../../model.ts';
+import { didYouMean, quote, type Problems } from '../../text/problems.ts';
+import { suggest } from '../../text/suggest.ts';
 
 const osAliases: Readonly<Record<string, string>> = {
   macos: 'darwin',

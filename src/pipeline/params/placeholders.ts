@@ -1,7 +1,7 @@
 /** Values in place of those that nobody gave, for whoever looks at a pipeline and runs nothing. */
 import type { Json } from '../../core/cell/spec/types.ts';
 import { parseCondition, referencesOf } from '../expressions/syntax.ts';
-import type { ParamSpec, Pipeline } from '../model/model.ts';
+import type { ParamSpec, Pipeline } from '../model.ts';
 import { isFileType } from '../files/param-files.ts';
 
 /**

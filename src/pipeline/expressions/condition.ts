@@ -4,17 +4,8 @@ import { CANCELLED, FAILURE, SKIPPED, SUCCESS } from '../../core/cell/state/cond
 import { UNDER_ALL } from '../../core/cell/spec/limits.ts';
 import type { Condition, Json } from '../../core/cell/spec/types.ts';
 import type { EvaluateCondition } from '../../ports/conditions.ts';
-import {
-  functionsOf,
-  parseCondition,
-  referencesOf,
-  standingFunctions,
-} from '../expressions/syntax.ts';
-import {
-  ConditionEvaluation,
-  parsingSteps,
-  type ExpressionContext,
-} from '../expressions/expressions.ts';
+import { functionsOf, parseCondition, referencesOf, standingFunctions } from './syntax.ts';
+import { ConditionEvaluation, parsingSteps, type ExpressionContext } from './expressions.ts';
 import { CONDITION_STEPS_MAX } from '../limits.ts';
 
 /** The cost of preparing one item for its evaluation. */

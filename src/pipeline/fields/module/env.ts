@@ -1,8 +1,8 @@
 /** Reads `env`, of a pipeline or of a module. */
-import { envOfFiles, type EnvFiles } from '../files/env-files.ts';
-import { describe, isReserved, valueFault, type Fields } from '../text/map-reader.ts';
-import { ENV_WRITTEN_MAX, KEY_LENGTH_MAX } from '../limits.ts';
-import { quote, type Problems, type Span } from '../text/problems.ts';
+import { envOfFiles, type EnvFiles } from '../../files/env-files.ts';
+import { describe, isReserved, valueFault, type Fields } from '../../text/map-reader.ts';
+import { ENV_WRITTEN_MAX, KEY_LENGTH_MAX } from '../../limits.ts';
+import { quote, type Problems, type Span } from '../../text/problems.ts';
 
 /** Values as written, with their places. */
 export type EnvDraft = ReadonlyMap<string, { readonly value: string; readonly span: Span }>;

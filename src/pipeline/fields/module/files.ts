@@ -1,21 +1,21 @@
 /** Reads the files of a module: `outputs` (patterns) and `inputs` (outputs of modules that it needs, and file parameters). */
-import { FILES_PER_MODULE_MAX, PATTERN_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
-import type { OutputSpec } from '../../core/cell/spec/types.ts';
+import { FILES_PER_MODULE_MAX, PATTERN_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
+import type { OutputSpec } from '../../../core/cell/spec/types.ts';
 import {
   ExpressionProblem,
   hasExpression,
   parseExpression,
   parseTemplate,
   referencesOf,
-} from '../expressions/syntax.ts';
-import { describe, Fields, isReserved } from '../text/map-reader.ts';
-import type { InputEntry } from '../text/input.ts';
-import { outputKeys } from '../model/keys.ts';
-import { KEY_LENGTH_MAX } from '../limits.ts';
-import type { ParamSpec, PipelineInput } from '../model/model.ts';
-import { isFileType } from '../files/param-files.ts';
-import { didYouMean, quote, type Problems, type Span } from '../text/problems.ts';
-import { suggest } from '../text/suggest.ts';
+} from '../../expressions/syntax.ts';
+import { describe, Fields, isReserved } from '../../text/map-reader.ts';
+import type { InputEntry } from '../../text/input.ts';
+import { outputKeys } from '../keys.ts';
+import { KEY_LENGTH_MAX } from '../../limits.ts';
+import type { ParamSpec, PipelineInput } from '../../model.ts';
+import { isFileType } from '../../files/param-files.ts';
+import { didYouMean, quote, type Problems, type Span } from '../../text/problems.ts';
+import { suggest } from '../../text/suggest.ts';
 
 export type InputDraft = PipelineInput & { readonly span: Span };
 

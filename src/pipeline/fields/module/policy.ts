@@ -4,21 +4,21 @@ import {
   HEDGE_FACTOR_MIN,
   LIMITS_PER_MODULE_MAX,
   PARALLEL_MAX,
-} from '../../core/cell/spec/limits.ts';
+} from '../../../core/cell/spec/limits.ts';
 import {
   ordinaryModule,
   ordinaryRun,
   PRIORITY_MAX,
   PRIORITY_MIN,
-} from '../../core/cell/spec/policy.ts';
-import type { Limit, ModulePolicy, RunPolicy } from '../../core/cell/spec/types.ts';
-import { hasExpression } from '../expressions/syntax.ts';
-import { describe, Fields } from '../text/map-reader.ts';
-import type { InputMap, InputNode } from '../text/input.ts';
-import { barrierWords, hedgeKeys, limitKeys } from '../model/keys.ts';
-import { NAME_LENGTH_MAX } from '../limits.ts';
-import { didYouMean, quote, type Problems, type Span } from '../text/problems.ts';
-import { suggest } from '../text/suggest.ts';
+} from '../../../core/cell/spec/policy.ts';
+import type { Limit, ModulePolicy, RunPolicy } from '../../../core/cell/spec/types.ts';
+import { hasExpression } from '../../expressions/syntax.ts';
+import { describe, Fields } from '../../text/map-reader.ts';
+import type { InputMap, InputNode } from '../../text/input.ts';
+import { barrierWords, hedgeKeys, limitKeys } from '../keys.ts';
+import { NAME_LENGTH_MAX } from '../../limits.ts';
+import { didYouMean, quote, type Problems, type Span } from '../../text/problems.ts';
+import { suggest } from '../../text/suggest.ts';
 
 const priorities = { min: PRIORITY_MIN, max: PRIORITY_MAX };
 const parallel = { min: 1, max: PARALLEL_MAX };

@@ -1,17 +1,17 @@
 /** Reads a module that stands for all modules of another pipeline: `uses: ./other.yaml` and `with`. */
-import type { OutputSpec } from '../../core/cell/spec/types.ts';
-import { isSkeinError } from '../../errors.ts';
-import { isOneName } from './outputs.ts';
-import { hasExpression } from '../expressions/syntax.ts';
-import { describe, type Fields } from '../text/map-reader.ts';
-import type { InputEntry } from '../text/input.ts';
-import type { ParamSpec, Pipeline } from '../model/model.ts';
-import { isFileType } from '../files/param-files.ts';
-import { resolveParams } from '../model/params.ts';
-import { isPart, type Parts } from '../reusable/load.ts';
-import { didYouMean, quote, type Problems, type Span } from '../text/problems.ts';
-import { namesOf } from '../expressions/renaming.ts';
-import { suggest } from '../text/suggest.ts';
+import type { OutputSpec } from '../../../../core/cell/spec/types.ts';
+import { isSkeinError } from '../../../../errors.ts';
+import { isOneName } from '../../pipeline/outputs.ts';
+import { hasExpression } from '../../../expressions/syntax.ts';
+import { describe, type Fields } from '../../../text/map-reader.ts';
+import type { InputEntry } from '../../../text/input.ts';
+import type { ParamSpec, Pipeline } from '../../../model.ts';
+import { isFileType } from '../../../files/param-files.ts';
+import { resolveParams } from '../../../params/resolve.ts';
+import { isPart, type Parts } from '../../../reusable/load.ts';
+import { didYouMean, quote, type Problems, type Span } from '../../../text/problems.ts';
+import { namesOf } from '../../../expressions/renaming.ts';
+import { suggest } from '../../../text/suggest.ts';
 
 export interface PartDraft {
   readonly file: string;

@@ -5,14 +5,14 @@ import {
   parseExpression,
   parseTemplate,
   ExpressionProblem,
-} from '../expressions/syntax.ts';
-import { outputPattern } from './files.ts';
-import { describe, isReserved, type Fields } from '../text/map-reader.ts';
-import type { InputEntry } from '../text/input.ts';
-import { KEY_LENGTH_MAX } from '../limits.ts';
-import { quote, type Problems, type Span } from '../text/problems.ts';
-import { checkTemplate, type Scope } from '../check/references.ts';
-import { renamedTemplate } from '../expressions/renaming.ts';
+} from '../../expressions/syntax.ts';
+import { outputPattern } from '../module/files.ts';
+import { describe, isReserved, type Fields } from '../../text/map-reader.ts';
+import type { InputEntry } from '../../text/input.ts';
+import { KEY_LENGTH_MAX } from '../../limits.ts';
+import { quote, type Problems, type Span } from '../../text/problems.ts';
+import { checkTemplate, type Scope } from '../references.ts';
+import { renamedTemplate } from '../../expressions/renaming.ts';
 
 /** By name, in the words of a module that needs all others. */
 export type OutputsDraft = ReadonlyMap<string, { readonly value: string; readonly span: Span }>;

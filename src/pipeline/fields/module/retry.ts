@@ -1,13 +1,13 @@
 /** Reads `retry`: how often a module is tried, with which waits, and after which failures. */
-import { RETRY_ENDS_MAX, RETRY_FACTOR_MAX } from '../../core/cell/spec/limits.ts';
-import type { RetrySpec } from '../../core/cell/spec/types.ts';
-import { Fields } from '../text/map-reader.ts';
-import type { InputNode } from '../text/input.ts';
-import { laterRetryKeys, retryErrors, retryKeys } from '../model/keys.ts';
-import { ATTEMPTS_MAX, BACKOFF_MS_MAX, EXIT_CODE_MAX } from '../limits.ts';
-import { DEFAULT_RETRY } from '../model/model.ts';
-import { didYouMean, type Problems } from '../text/problems.ts';
-import { suggest } from '../text/suggest.ts';
+import { RETRY_ENDS_MAX, RETRY_FACTOR_MAX } from '../../../core/cell/spec/limits.ts';
+import type { RetrySpec } from '../../../core/cell/spec/types.ts';
+import { Fields } from '../../text/map-reader.ts';
+import type { InputNode } from '../../text/input.ts';
+import { laterRetryKeys, retryErrors, retryKeys } from '../keys.ts';
+import { ATTEMPTS_MAX, BACKOFF_MS_MAX, EXIT_CODE_MAX } from '../../limits.ts';
+import { DEFAULT_RETRY } from '../../model.ts';
+import { didYouMean, type Problems } from '../../text/problems.ts';
+import { suggest } from '../../text/suggest.ts';
 
 export function checkRetry(fields: Fields, where: string, problems: Problems): RetrySpec {
   const node = fields.get('retry');

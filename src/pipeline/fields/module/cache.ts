@@ -8,21 +8,15 @@ import {
   FILES_PER_MODULE_MAX,
   PATTERN_LENGTH_MAX,
   RESTORE_KEYS_MAX,
-} from '../../core/cell/spec/limits.ts';
-import type { KeyedCache } from '../../records/module.ts';
-import { Fields } from '../text/map-reader.ts';
+} from '../../../core/cell/spec/limits.ts';
+import type { KeyedCache } from '../../../records/module.ts';
+import { Fields } from '../../text/map-reader.ts';
 import { homeCache } from './home-caches.ts';
-import type { InputMap, InputNode } from '../text/input.ts';
-import {
-  cacheEnds,
-  cacheKeyKeys,
-  cacheKeys,
-  cachePolicies,
-  foreignCacheKeys,
-} from '../model/keys.ts';
-import type { PipelineAction } from '../model/model.ts';
-import { quote, type Problems, type Span } from '../text/problems.ts';
-import { literal } from '../expressions/renaming.ts';
+import type { InputMap, InputNode } from '../../text/input.ts';
+import { cacheEnds, cacheKeyKeys, cacheKeys, cachePolicies, foreignCacheKeys } from '../keys.ts';
+import type { PipelineAction } from '../../model.ts';
+import { quote, type Problems, type Span } from '../../text/problems.ts';
+import { literal } from '../../expressions/renaming.ts';
 
 /** Text with expressions, and where it stands. */
 interface Written {

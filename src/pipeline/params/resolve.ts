@@ -1,10 +1,10 @@
 /** Turns what a person or a program gave into the parameters of one run. */
 import type { Json } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
-import { paramFault } from '../fields/params.ts';
+import { paramFault } from '../fields/pipeline/params.ts';
 import { filesForm, isFileType, readGivenFiles } from '../files/param-files.ts';
 import { valueFault } from '../text/map-reader.ts';
-import type { ParamSpec, ParamValue, Pipeline } from './model.ts';
+import type { ParamSpec, ParamValue, Pipeline } from '../model.ts';
 import { didYouMean, quote } from '../text/problems.ts';
 import { suggest } from '../text/suggest.ts';
 

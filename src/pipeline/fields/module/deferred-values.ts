@@ -2,21 +2,21 @@
  * Words of a module that may be an expression, as at GitHub: `continue-on-error: ${{ matrix.experimental }}`. They are settled
  * when a run is submitted, so that nodes get plain values.
  */
-import { PARALLEL_MAX } from '../../core/cell/spec/limits.ts';
-import type { ForeachSource } from '../../core/cell/spec/foreach-spec.ts';
-import type { Json, ModuleSpec } from '../../core/cell/spec/types.ts';
-import { jsonText } from '../../core/lib/json-text.ts';
-import { SkeinError } from '../../errors.ts';
-import { onlyExpression } from '../expressions/syntax.ts';
-import { evaluateOverParams } from '../expressions/expressions.ts';
-import type { InputEntry, InputMap } from '../text/input.ts';
-import { TIMEOUT_MS_MAX } from '../limits.ts';
-import type { GivenParams } from '../compile/lists.ts';
-import type { OpenWord, PipelineModule } from '../model/model.ts';
-import { quote, type Problems, type Span } from '../text/problems.ts';
-import { checkTemplate, type Scope } from '../check/references.ts';
-import { namesIn } from '../expressions/renaming.ts';
-import { readsAny } from '../compile/placeholders.ts';
+import { PARALLEL_MAX } from '../../../core/cell/spec/limits.ts';
+import type { ForeachSource } from '../../../core/cell/spec/foreach-spec.ts';
+import type { Json, ModuleSpec } from '../../../core/cell/spec/types.ts';
+import { jsonText } from '../../../core/lib/json-text.ts';
+import { SkeinError } from '../../../errors.ts';
+import { onlyExpression } from '../../expressions/syntax.ts';
+import { evaluateOverParams } from '../../expressions/expressions.ts';
+import type { InputEntry, InputMap } from '../../text/input.ts';
+import { TIMEOUT_MS_MAX } from '../../limits.ts';
+import type { GivenParams } from './items/lists.ts';
+import type { OpenWord, PipelineModule } from '../../model.ts';
+import { quote, type Problems, type Span } from '../../text/problems.ts';
+import { checkTemplate, type Scope } from '../references.ts';
+import { namesIn } from '../../expressions/renaming.ts';
+import { readsAny } from '../../params/placeholders.ts';
 
 /** What stands in place of the expression while the rest of the module is checked. */
 const placeholders: Readonly<Record<OpenWord, boolean | number>> = {

@@ -1,11 +1,11 @@
 /** Reads `shell` and `working-directory`: of a module, and for all of them in `defaults`. */
-import { Fields } from '../text/map-reader.ts';
-import { runKeys } from './keys.ts';
-import { PATTERN_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
-import type { RunAction } from './model.ts';
-import { didYouMean, type Problems } from '../text/problems.ts';
-import { interpreterOf, shells } from '../compile/shebang.ts';
-import { suggest } from '../text/suggest.ts';
+import { Fields } from '../../../text/map-reader.ts';
+import { runKeys } from '../../keys.ts';
+import { PATTERN_LENGTH_MAX } from '../../../../core/cell/spec/limits.ts';
+import type { RunAction } from '../../../model.ts';
+import { didYouMean, type Problems } from '../../../text/problems.ts';
+import { interpreterOf, shells } from './shebang.ts';
+import { suggest } from '../../../text/suggest.ts';
 
 export type RunSettings = Pick<RunAction, 'shell' | 'folder'>;
 

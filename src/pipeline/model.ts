@@ -11,12 +11,12 @@ import type {
   Requires,
   RetrySpec,
   RunPolicy,
-} from '../../core/cell/spec/types.ts';
-import type { InputNode } from '../text/input.ts';
-import type { Matrix } from '../../core/lib/matrix.ts';
-import type { KnownParams } from '../reusable/copies.ts';
-import type { KeyedCache, ModuleWords } from '../../records/module.ts';
-import type { Span } from '../text/problems.ts';
+} from '../core/cell/spec/types.ts';
+import type { InputNode } from './text/input.ts';
+import type { Matrix } from '../core/lib/matrix.ts';
+import type { KnownParams } from './reusable/copies.ts';
+import type { KeyedCache, ModuleWords } from '../records/module.ts';
+import type { Span } from './text/problems.ts';
 
 /** `file`: one file of whoever submits. `files`: any number, with paths. */
 export type ParamType = 'string' | 'integer' | 'number' | 'boolean' | 'file' | 'files';

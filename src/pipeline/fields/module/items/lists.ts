@@ -1,24 +1,24 @@
 /** Lists that are made of the parameters when a run is submitted: of a `foreach`, or the combinations of a matrix. */
-import type { ForeachSource } from '../../core/cell/spec/foreach-spec.ts';
-import { FOREACH_ITEMS_MAX } from '../../core/cell/spec/limits.ts';
-import type { Json } from '../../core/cell/spec/types.ts';
-import { notedList, type Noted } from '../../core/lib/written.ts';
-import { SkeinError } from '../../errors.ts';
-import { ENTRIES_PER_RECORD_MAX, NAME_LENGTH_MAX } from '../../records/limits.ts';
-import { fileParam } from '../fields/foreach.ts';
-import { strayExclude } from '../check/warnings.ts';
-import { evaluateOverParams } from '../expressions/expressions.ts';
+import type { ForeachSource } from '../../../../core/cell/spec/foreach-spec.ts';
+import { FOREACH_ITEMS_MAX } from '../../../../core/cell/spec/limits.ts';
+import type { Json } from '../../../../core/cell/spec/types.ts';
+import { notedList, type Noted } from '../../../../core/lib/written.ts';
+import { SkeinError } from '../../../../errors.ts';
+import { ENTRIES_PER_RECORD_MAX, NAME_LENGTH_MAX } from '../../../../records/limits.ts';
+import { fileParam } from './foreach.ts';
+import { strayExclude } from '../../../check/warnings.ts';
+import { evaluateOverParams } from '../../../expressions/expressions.ts';
 import {
   combinationsOf,
   combinationsOfValue,
   MatrixProblem,
   type Matrix,
-} from '../../core/lib/matrix.ts';
-import type { Params, Pipeline, PipelineForeach } from '../model/model.ts';
-import { isFileType } from '../files/param-files.ts';
-import { quote } from '../text/problems.ts';
-import { readsAny } from './placeholders.ts';
-import { chargeMatrix } from '../work-limit.ts';
+} from '../../../../core/lib/matrix.ts';
+import type { Params, Pipeline, PipelineForeach } from '../../../model.ts';
+import { isFileType } from '../../../files/param-files.ts';
+import { quote } from '../../../text/problems.ts';
+import { readsAny } from '../../../params/placeholders.ts';
+import { chargeMatrix } from '../../../work-limit.ts';
 
 export interface GivenParams {
   readonly params: Params;

@@ -3,12 +3,12 @@ import {
   CHECKPOINT_EVERY_MS_MAX,
   CHECKPOINT_EVERY_MS_MIN,
   PATTERN_LENGTH_MAX,
-} from '../../core/cell/spec/limits.ts';
-import type { CheckpointSpec } from '../../core/cell/spec/types.ts';
-import type { Fields } from '../text/map-reader.ts';
-import type { PipelineAction } from '../model/model.ts';
-import type { Problems } from '../text/problems.ts';
-import { DURATION_FORM, parseDuration } from '../text/units.ts';
+} from '../../../core/cell/spec/limits.ts';
+import type { CheckpointSpec } from '../../../core/cell/spec/types.ts';
+import type { Fields } from '../../text/map-reader.ts';
+import type { PipelineAction } from '../../model.ts';
+import type { Problems } from '../../text/problems.ts';
+import { DURATION_FORM, parseDuration } from '../../text/units.ts';
 
 const EVERY_MS_DEFAULT = 30_000;
 const ALLOWED = 'a folder below the work folder, and how often: state, or state every 30s';

@@ -1,7 +1,7 @@
 /** Reads `foreach`, `fail-fast` and `max-parallel` of a module: a list in the file, one made of parameters, or what a needed module left. */
 import { FunctionCall } from '@actions/expressions/ast';
-import { FOREACH_ITEMS_MAX, PARALLEL_MAX } from '../../core/cell/spec/limits.ts';
-import { notedList, notedMap, notedNumber, type Noted } from '../../core/lib/written.ts';
+import { FOREACH_ITEMS_MAX, PARALLEL_MAX } from '../../../../core/cell/spec/limits.ts';
+import { notedList, notedMap, notedNumber, type Noted } from '../../../../core/lib/written.ts';
 import {
   ExpressionProblem,
   hasExpression,
@@ -9,13 +9,13 @@ import {
   parseExpression,
   parseTemplate,
   referencesOf,
-} from '../expressions/syntax.ts';
-import { describe, isReserved, type Fields } from '../text/map-reader.ts';
-import type { InputNode } from '../text/input.ts';
-import type { Pipeline, PipelineForeach, PipelineModule } from '../model/model.ts';
-import { isFileType } from '../files/param-files.ts';
-import { didYouMean, quote, type Problems, type Span } from '../text/problems.ts';
-import { suggest } from '../text/suggest.ts';
+} from '../../../expressions/syntax.ts';
+import { describe, isReserved, type Fields } from '../../../text/map-reader.ts';
+import type { InputNode } from '../../../text/input.ts';
+import type { Pipeline, PipelineForeach, PipelineModule } from '../../../model.ts';
+import { isFileType } from '../../../files/param-files.ts';
+import { didYouMean, quote, type Problems, type Span } from '../../../text/problems.ts';
+import { suggest } from '../../../text/suggest.ts';
 
 const FORM =
   '${{ needs.MODULE.outputs.NAME }}, ${{ params.NAME }}, ${{ fromJSON(params.NAME) }}, or a list';

@@ -1,7 +1,7 @@
 /** Checks the expressions of a pipeline before anything runs, and turns those in commands into variables. */
-import type { EnvDraft } from '../fields/env.ts';
-import type { ForeachDraft } from '../fields/foreach.ts';
-import { compileCommand } from '../compile/command.ts';
+import type { EnvDraft } from './module/env.ts';
+import type { ForeachDraft } from './module/items/foreach.ts';
+import { compileCommand } from './module/action/command.ts';
 import { bytesOf } from '../text/map-reader.ts';
 import { COMMAND_BYTES_MAX, EXPRESSIONS_MAX } from '../limits.ts';
 import {
@@ -20,9 +20,9 @@ import {
   type TemplateExpression,
   type TemplatePart,
 } from '../expressions/syntax.ts';
-import type { ParamType, RunAction } from '../model/model.ts';
+import type { ParamType, RunAction } from '../model.ts';
 import { isFileType } from '../files/param-files.ts';
-import { programOf } from '../model/shell.ts';
+import { programOf } from './module/action/shell.ts';
 import { didYouMean, NOWHERE, quote, type Problems, type Span } from '../text/problems.ts';
 import { suggest } from '../text/suggest.ts';
 

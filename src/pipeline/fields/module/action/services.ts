@@ -2,13 +2,13 @@
  * `services` of a module: programs that are started before its command, in the same place, and end with it. They become a
  * part of the command, so that nodes know nothing of them: what a command leaves in the background ends with it anyway.
  */
-import { STORED_SERVICE_PRELUDE } from '../../records/stored-services.ts';
-import { Fields, isReserved } from '../text/map-reader.ts';
-import type { InputEntry } from '../text/input.ts';
-import { serviceKeys } from '../model/keys.ts';
-import { KEY_LENGTH_MAX, SERVICES_MAX } from '../limits.ts';
-import type { Service } from '../model/model.ts';
-import { quote, type Problems } from '../text/problems.ts';
+import { STORED_SERVICE_PRELUDE } from '../../../../records/stored-services.ts';
+import { Fields, isReserved } from '../../../text/map-reader.ts';
+import type { InputEntry } from '../../../text/input.ts';
+import { serviceKeys } from '../../keys.ts';
+import { KEY_LENGTH_MAX, SERVICES_MAX } from '../../../limits.ts';
+import type { Service } from '../../../model.ts';
+import { quote, type Problems } from '../../../text/problems.ts';
 
 const READY_MS = 60_000;
 const READY_MS_MAX = 3_600_000;

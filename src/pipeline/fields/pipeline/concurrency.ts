@@ -5,15 +5,15 @@ import {
   parseExpression,
   parseTemplate,
   referencesOf,
-} from '../expressions/syntax.ts';
-import { describe, Fields } from '../text/map-reader.ts';
-import type { InputNode } from '../text/input.ts';
-import { concurrencyKeys, queueWords } from '../model/keys.ts';
-import { NAME_LENGTH_MAX } from '../limits.ts';
-import type { ParamSpec, PipelineConcurrency } from '../model/model.ts';
-import { didYouMean, type Problems, type Span } from '../text/problems.ts';
-import { checkTemplate, type Scope } from '../check/references.ts';
-import { suggest } from '../text/suggest.ts';
+} from '../../expressions/syntax.ts';
+import { describe, Fields } from '../../text/map-reader.ts';
+import type { InputNode } from '../../text/input.ts';
+import { concurrencyKeys, queueWords } from '../keys.ts';
+import { NAME_LENGTH_MAX } from '../../limits.ts';
+import type { ParamSpec, PipelineConcurrency } from '../../model.ts';
+import { didYouMean, type Problems, type Span } from '../../text/problems.ts';
+import { checkTemplate, type Scope } from '../references.ts';
+import { suggest } from '../../text/suggest.ts';
 
 const FORM = 'NAME or { group: NAME, cancel-in-progress: true }';
 

@@ -1,10 +1,10 @@
 /** Reads `source`: of the pipeline, the files beside it that come along; of a module, which of them it gets. */
 import path from 'node:path';
-import { FILES_PER_MODULE_MAX, PATTERN_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
-import type { Fields } from '../text/map-reader.ts';
-import type { InputNode } from '../text/input.ts';
-import { SOURCE_PATTERNS_MAX } from '../limits.ts';
-import { quote, type Problems } from '../text/problems.ts';
+import { FILES_PER_MODULE_MAX, PATTERN_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
+import type { Fields } from '../../text/map-reader.ts';
+import type { InputNode } from '../../text/input.ts';
+import { SOURCE_PATTERNS_MAX } from '../../limits.ts';
+import { quote, type Problems } from '../../text/problems.ts';
 
 const FORM = '. (the folder of the pipeline), a path or a pattern in it, or a list of them';
 

@@ -1,7 +1,7 @@
 /** What a person wrote as a command, as the shell of a node gets it. */
-import { hasExpression, parseTemplate } from '../expressions/syntax.ts';
-import type { RunAction } from '../model/model.ts';
-import { startOf } from '../fields/services.ts';
+import { hasExpression, parseTemplate } from '../../../expressions/syntax.ts';
+import type { RunAction } from '../../../model.ts';
+import { startOf } from './services.ts';
 import { asScriptFile, interpreterOf } from './shebang.ts';
 
 /**

@@ -1,21 +1,21 @@
 /** Reads `strategy` of a module: once for each combination of a matrix, in the words of GitHub Actions. */
-import { FOREACH_ITEMS_MAX, PARALLEL_MAX } from '../../core/cell/spec/limits.ts';
-import { notedList, type Noted } from '../../core/lib/written.ts';
+import { FOREACH_ITEMS_MAX, PARALLEL_MAX } from '../../../../core/cell/spec/limits.ts';
+import { notedList, type Noted } from '../../../../core/lib/written.ts';
 import { expressionSource, notedOf, type ForeachDraft } from './foreach.ts';
-import { strayExclude } from '../check/warnings.ts';
-import { ExpressionProblem, onlyExpression } from '../expressions/syntax.ts';
-import { describe, Fields, isReserved } from '../text/map-reader.ts';
-import type { InputEntry, InputNode } from '../text/input.ts';
-import { strategyKeys } from '../model/keys.ts';
+import { strayExclude } from '../../../check/warnings.ts';
+import { ExpressionProblem, onlyExpression } from '../../../expressions/syntax.ts';
+import { describe, Fields, isReserved } from '../../../text/map-reader.ts';
+import type { InputEntry, InputNode } from '../../../text/input.ts';
+import { strategyKeys } from '../../keys.ts';
 import {
   combinationsOf,
   MatrixProblem,
   type Matrix,
   type MatrixList,
-} from '../../core/lib/matrix.ts';
-import type { PipelineForeach } from '../model/model.ts';
-import { quote, type Problems } from '../text/problems.ts';
-import { chargeMatrix } from '../work-limit.ts';
+} from '../../../../core/lib/matrix.ts';
+import type { PipelineForeach } from '../../../model.ts';
+import { quote, type Problems } from '../../../text/problems.ts';
+import { chargeMatrix } from '../../../work-limit.ts';
 
 const FORM = 'a list, or one expression that gives one, such as ${{ fromJSON(params.NAME) }}';
 

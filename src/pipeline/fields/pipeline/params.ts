@@ -1,13 +1,13 @@
 /** Reads `params`: the typed inputs of a pipeline, checked before any value is given. */
-import { Fields, isReserved, valueFault } from '../text/map-reader.ts';
-import { isAsWritten } from '../../core/lib/written.ts';
-import type { InputMap, InputNode, InputScalar, Scalar } from '../text/input.ts';
-import { laterParamTypes, paramKeys, paramTypes } from '../model/keys.ts';
-import { KEY_LENGTH_MAX, PARAMS_MAX } from '../limits.ts';
-import type { ParamSpec, ParamType, ParamValue } from '../model/model.ts';
-import { isFileType, readGivenFiles } from '../files/param-files.ts';
-import { didYouMean, quote, type Problems } from '../text/problems.ts';
-import { suggest } from '../text/suggest.ts';
+import { Fields, isReserved, valueFault } from '../../text/map-reader.ts';
+import { isAsWritten } from '../../../core/lib/written.ts';
+import type { InputMap, InputNode, InputScalar, Scalar } from '../../text/input.ts';
+import { laterParamTypes, paramKeys, paramTypes } from '../keys.ts';
+import { KEY_LENGTH_MAX, PARAMS_MAX } from '../../limits.ts';
+import type { ParamSpec, ParamType, ParamValue } from '../../model.ts';
+import { isFileType, readGivenFiles } from '../../files/param-files.ts';
+import { didYouMean, quote, type Problems } from '../../text/problems.ts';
+import { suggest } from '../../text/suggest.ts';
 
 const namePattern = /^[A-Za-z_][A-Za-z0-9_-]*$/;
 const typeAliases: Readonly<Record<string, string>> = {

@@ -1,7 +1,7 @@
 /** Reads the words of a module that the record has by the same name, as their declaration says. */
-import { moduleWords, type ModuleWords } from '../../records/module.ts';
-import type { AnyShape, TextShape } from '../../records/shape.ts';
-import type { Fields } from '../text/map-reader.ts';
+import { moduleWords, type ModuleWords } from '../../../records/module.ts';
+import type { AnyShape, TextShape } from '../../../records/shape.ts';
+import type { Fields } from '../../text/map-reader.ts';
 
 export function checkWords(fields: Fields): ModuleWords {
   const given = moduleWords.map(([name, { shape }]) => [name, read(fields, name, shape)]);
