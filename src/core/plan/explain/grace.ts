@@ -1,7 +1,7 @@
 /** Executions that were told to stop, and have their `grace` to do so. */
 import { specOf } from '../../cell/state/accessors.ts';
 import { graceMsOf } from '../../cell/spec/policy.ts';
-import { moduleAt, type CellState, type ModuleRecord } from '../../cell/state/state.ts';
+import type { CellState, ModuleRecord } from '../../cell/state/state.ts';
 import type { ModuleSpec } from '../../cell/spec/types.ts';
 import type { SessionId } from '../../lib/ids.ts';
 import type { NodeOutlook } from './nodes.ts';
@@ -42,12 +42,6 @@ export function stoppingText(
   const kill =
     spec === undefined ? ': it is killed when its `grace` is over' : killText(spec, agoMs);
   return `was told to stop ${span(agoMs)} ago, and has not ended on ${nodeName(state, nodeId)} yet${kill}`;
-}
-
-/** How many that are cancelled still take cpu on a node. The log has given it back already. */
-export function stoppingCount(state: CellState, { running = [] }: Partial<NodeOutlook>): number {
-  return running.filter(({ run, module }) => moduleAt(state, run, module)?.phase === 'cancelled')
-    .length;
 }
 
 function killText(spec: ModuleSpec, agoMs: number): string {

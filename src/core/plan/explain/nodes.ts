@@ -1,12 +1,11 @@
 /** What each node could do for a module now, and what all of them together mean for it. */
 import { lacking, MILLI, totalMilliCpu, type Requirement } from '../../cell/spec/matching.ts';
-import type { CellState, SessionRecord } from '../../cell/state/state.ts';
+import { moduleAt, type CellState, type SessionRecord } from '../../cell/state/state.ts';
 import type { RunningClaim } from '../../cell/spec/types.ts';
 import type { Fence, NodeId, SessionId } from '../../lib/ids.ts';
 import { sizeText } from '../../lib/size-text.ts';
-import type { Reason } from './explain.ts';
+import type { Reason } from './reason-code.ts';
 import type { Competition } from './ahead.ts';
-import { stoppingCount } from './grace.ts';
 import { counted, listed, span } from './format.ts';
 
 /** A session as whoever leads knows it, beyond the log. */
@@ -143,6 +142,12 @@ function verdictOf(
     verdict: 'room',
     text: `has room (${(total - milliCpuUsed) / MILLI} of ${total / MILLI} cpu free)`,
   };
+}
+
+/** How many that are cancelled still take cpu on a node. The log has given it back already. */
+function stoppingCount(state: CellState, { running = [] }: Partial<NodeOutlook>): number {
+  return running.filter(({ run, module }) => moduleAt(state, run, module)?.phase === 'cancelled')
+    .length;
 }
 
 /** Why none of the nodes takes a module that nothing else keeps; undefined when one has room. @param isPart not all that may go first were counted. */

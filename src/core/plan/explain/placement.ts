@@ -3,7 +3,7 @@ import type { ModuleRecord } from '../../cell/state/state.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import { secondsText } from '../../lib/seconds-text.ts';
 import { sizeText } from '../../lib/size-text.ts';
-import type { Reason } from './explain.ts';
+import type { Reason } from './reason-code.ts';
 import { listed } from './format.ts';
 import { ELSEWHERE_WAIT_MS_MAX, HOLDER_WAIT_MS_MAX } from '../limits.ts';
 import type { NodeEstimate, Placement } from '../placer.ts';

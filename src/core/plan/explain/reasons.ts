@@ -30,7 +30,7 @@ import { sizeText } from '../../lib/size-text.ts';
 import { isAsked } from '../../cell/state/waves.ts';
 import { shellWord } from '../../lib/shell-word.ts';
 import { absentSources } from '../absent-inputs.ts';
-import type { Reason } from './explain.ts';
+import type { Reason } from './reason-code.ts';
 import { failedService } from './services.ts';
 import { counted, listed, nodeName, moduleLabel, onNode, ordinal, span } from './format.ts';
 import { NAMES_SHOWN_MAX } from '../limits.ts';
