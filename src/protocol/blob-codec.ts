@@ -38,7 +38,7 @@ const cid = byHand<Cid>(
   (reader) => {
     const name = reader.string();
     const read = readCid(name);
-    if (read === undefined) throw invalid(`${JSON.stringify(name)} is not the name of a blob`);
+    if (read === undefined) throw invalid(`${JSON.stringify(name)} is not a valid CID`);
     return read.cid;
   },
 );
@@ -169,6 +169,6 @@ export function decodeBlob(bytes: Uint8Array): BlobMessage {
   if (isPiece(bytes)) return decodePiece(bytes);
   const message = wholeOf(codec, decodeMessage(bytes));
   if (message.type === 'wantPack' && message.cids.length === 0)
-    throw invalid('nothing is asked for');
+    throw invalid('the pack request lists no blobs');
   return message;
 }

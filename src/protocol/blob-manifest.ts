@@ -31,7 +31,10 @@ export function encodeManifest(size: number, digests: Uint8Array): Uint8Array {
 export function layoutOfRaw(cid: Cid, size: number): BlobLayout {
   const read = readCid(cid);
   if (read?.kind !== 'raw' || size > BLOB_CHUNK_BYTES)
-    throw new SkeinError('BLOB_INVALID', `${cid} cannot name a file of ${size} bytes`);
+    throw new SkeinError(
+      'BLOB_INVALID',
+      `${cid} is not a valid single-chunk CID for a file of ${size} bytes`,
+    );
   return { cid, size, chunkCount: 1, digests: read.digest };
 }
 
@@ -43,13 +46,13 @@ export function layoutOfManifest(cid: Cid, bytes: Uint8Array): BlobLayout {
     const reader = decodeWire(bytes);
     const version = reader.int();
     if (version !== VERSION)
-      throw refuse(`is of version ${version}, this node reads version ${VERSION}`);
+      throw refuse(`has version ${version}, but this node only reads version ${VERSION}`);
     const size = reader.int();
     const chunkBytes = reader.int();
     const digests = reader.bytes((BLOB_BYTES_MAX / BLOB_CHUNK_BYTES) * DIGEST_BYTES);
     reader.end();
     if (chunkBytes !== BLOB_CHUNK_BYTES)
-      throw refuse(`has chunks of ${chunkBytes} bytes, ${BLOB_CHUNK_BYTES} are expected`);
+      throw refuse(`has chunks of ${chunkBytes} bytes, expected ${BLOB_CHUNK_BYTES}`);
     const chunkCount = Math.ceil(size / BLOB_CHUNK_BYTES);
     if (
       !needsManifest(size) ||

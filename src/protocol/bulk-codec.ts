@@ -28,14 +28,14 @@ export function encodeBeacon(beacon: Beacon): Uint8Array {
   };
   const bytes = encodeMessage(beaconCodec.fields({ ...others, capabilities }));
   if (bytes.length > BEACON_BYTES_MAX)
-    throw invalid(`beacon of ${bytes.length} bytes, at most ${BEACON_BYTES_MAX}`);
+    throw invalid(`beacon of ${bytes.length} bytes exceeds the limit of ${BEACON_BYTES_MAX}`);
   return bytes;
 }
 
 /** @throws SkeinError FRAME_INVALID */
 export function decodeBeacon(bytes: Uint8Array): Beacon {
   if (bytes.length > BEACON_BYTES_MAX)
-    throw invalid(`beacon of ${bytes.length} bytes, at most ${BEACON_BYTES_MAX}`);
+    throw invalid(`beacon of ${bytes.length} bytes exceeds the limit of ${BEACON_BYTES_MAX}`);
   const beacon = wholeOf(beaconCodec, decodeMessage(bytes));
   const { troubles, room, merges, ...capabilities } = beacon.capabilities;
   return { ...beacon, capabilities, troubles, ...(room && { room }), ...(merges && { merges }) };

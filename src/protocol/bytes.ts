@@ -60,7 +60,10 @@ export class ByteReader {
   position: number;
 
   constructor(bytes: Uint8Array, start = 0, end = bytes.length) {
-    assert(start >= 0 && start <= end && end <= bytes.length, 'reader outside its bytes');
+    assert(
+      start >= 0 && start <= end && end <= bytes.length,
+      'the range to read is outside the buffer',
+    );
     this.bytes = bytes;
     this.position = start;
     this.end = end;
@@ -71,7 +74,7 @@ export class ByteReader {
   }
 
   u8(): number {
-    if (this.position >= this.end) throw invalid('ends too early');
+    if (this.position >= this.end) throw invalid('unexpected end of data');
     return this.bytes[this.position++]!;
   }
 
@@ -87,14 +90,14 @@ export class ByteReader {
       scale *= 128;
       if (byte >= 0x80) continue;
       if (byte === 0) throw invalid('varint is longer than needed');
-      if (value > Number.MAX_SAFE_INTEGER) throw invalid('varint is over 2^53 - 1');
+      if (value > Number.MAX_SAFE_INTEGER) throw invalid('varint exceeds 2^53 - 1');
       return value;
     }
     throw invalid('varint is too long');
   }
 
   u32(): number {
-    if (this.remaining < 4) throw invalid('ends too early');
+    if (this.remaining < 4) throw invalid('unexpected end of data');
     const value = readU32(this.bytes, this.position);
     this.position += 4;
     return value;
@@ -102,7 +105,7 @@ export class ByteReader {
 
   /** A view of the next `length` bytes. */
   take(length: number): Uint8Array {
-    if (length > this.remaining) throw invalid('ends too early');
+    if (length > this.remaining) throw invalid('unexpected end of data');
     const start = this.position;
     this.position += length;
     return this.bytes.subarray(start, this.position);
@@ -121,6 +124,6 @@ export class ByteReader {
   }
 
   expectEnd(): void {
-    if (this.position !== this.end) throw invalid('bytes left over');
+    if (this.position !== this.end) throw invalid('unexpected trailing bytes');
   }
 }

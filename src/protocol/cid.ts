@@ -18,7 +18,7 @@ export function cidOf(kind: CidKind, digest: Uint8Array): Cid {
   // A name that nobody can read would be in the log for ever, and no node could start on it.
   assert(
     digest.byteLength === DIGEST_BYTES,
-    `a digest of ${digest.byteLength} bytes names no blob`,
+    `cannot build a CID from a digest of ${digest.byteLength} bytes`,
   );
   return CID.createV1(CODES[kind], create(SHA2_256, digest)).toString() as Cid;
 }
@@ -50,6 +50,6 @@ export function checkedCid(text: string): NonNullable<ReturnType<typeof readCid>
   if (read !== undefined) return read;
   throw new SkeinError(
     'BLOB_INVALID',
-    `${JSON.stringify(text.slice(0, 100))} is not the name of a blob: expected a CID of version 1 in base32 with sha2-256, such as bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy`,
+    `${JSON.stringify(text.slice(0, 100))} is not a valid CID: expected a base32 CIDv1 with sha2-256, such as bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy`,
   );
 }

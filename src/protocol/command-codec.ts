@@ -75,13 +75,14 @@ export function readRunning(reader: Reader): RunningClaim[] {
 /** @throws SkeinError FRAME_INVALID */
 export function readOne(reader: Reader): RunningClaim {
   const [claim, ...more] = readRunning(reader);
-  if (claim === undefined || more.length > 0) throw invalid('one claim is expected');
+  if (claim === undefined || more.length > 0) throw invalid('expected exactly one claim');
   return claim;
 }
 
 function triples<T>(reader: Reader, make: (a: number, b: number, c: number) => T): T[] {
   const numbers = reader.ints(3 * LIST_LENGTH_MAX);
-  if (numbers.length % 3 !== 0) throw invalid('a list of triples has a remainder');
+  if (numbers.length % 3 !== 0)
+    throw invalid('the length of a list of triples is not a multiple of 3');
   const out: T[] = [];
   for (let i = 0; i < numbers.length; i += 3)
     out.push(make(numbers[i]!, numbers[i + 1]!, numbers[i + 2]!));

@@ -50,7 +50,7 @@ export function* encodeDetailsInSlices(
   if (bytes.byteLength > TREE_BYTES_MAX)
     throw new SkeinError(
       'BLOB_TOO_LARGE',
-      `what is known of ${files.length} files and ${folders.length} folders has ${bytes.byteLength} bytes, at most ${TREE_BYTES_MAX} are allowed: shorten their paths`,
+      `the metadata of ${files.length} files and ${folders.length} directories takes ${bytes.byteLength} bytes, but the limit is ${TREE_BYTES_MAX}; shorten their paths`,
     );
   return { bytes, digest: yield* digestOf(sortedFiles, sortedFolders, slice) };
 }
@@ -103,18 +103,18 @@ export function* decodeDetailsInSlices(
     // What a later version says beyond this is skipped.
     const reader = new SlicedReader(bytes, { found: false });
     const version = reader.fields(1).int();
-    if (version !== VERSION) throw invalid(`version ${version}`);
+    if (version !== VERSION) throw invalid(`unsupported version ${version}`);
     const known = yield* reader.list(readMore, FILES_COUNT_MAX, slice);
     const folders = yield* reader.list(readFolder, FILES_COUNT_MAX, slice);
     reader.end();
     if (known.length !== files.length)
-      throw invalid(`it is of ${known.length} files, and the list has ${files.length}`);
+      throw invalid(`it describes ${known.length} files, but the list has ${files.length}`);
     yield* checkFolders(files, known, folders, slice);
     return { files: files.map((file, at) => ({ ...file, ...known[at] })), folders };
   } catch (error) {
     throw new SkeinError(
       'BLOB_INVALID',
-      `what is known of a list of files cannot be read: ${error instanceof Error ? error.message : String(error)}`,
+      `cannot read the metadata of a file list: ${error instanceof Error ? error.message : String(error)}`,
       {},
       { cause: error },
     );
@@ -133,16 +133,16 @@ function* checkFolders(
     invalid(`${JSON.stringify(path.slice(0, 100))} ${why}`);
   for (const { path } of folders) {
     for (let at = path.indexOf('/'); at !== -1; at = path.indexOf('/', at + 1))
-      if (taken.has(path.slice(0, at))) throw refuse(path, 'lies in a file');
+      if (taken.has(path.slice(0, at))) throw refuse(path, 'has a file as a parent directory');
     if (slice.spent(PATH_STEPS)) yield undefined;
   }
   for (const { path } of folders) {
-    if (taken.has(path)) throw refuse(path, 'is there twice');
+    if (taken.has(path)) throw refuse(path, 'is listed twice');
     taken.add(path);
   }
   for (const { link } of [...known, ...folders])
     if (link !== undefined && !isSafePath(link))
-      throw refuse(link, 'is no path that a link leads to');
+      throw refuse(link, 'is not a valid symlink target');
 }
 
 function readMore(reader: Reader): Pick<BlobFile, 'marks' | 'link'> {
@@ -158,7 +158,7 @@ function readMore(reader: Reader): Pick<BlobFile, 'marks' | 'link'> {
 function readFolder(reader: Reader): BlobFolder {
   const path = reader.string(PATH_LENGTH_MAX);
   if (!isSafePath(path))
-    throw invalid(`${JSON.stringify(path.slice(0, 100))} is no path inside of a folder`);
+    throw invalid(`${JSON.stringify(path.slice(0, 100))} is not a safe relative path`);
   const marks = marksOf(reader.int(), reader.int());
   const link = reader.remaining === 0 ? undefined : reader.string(PATH_LENGTH_MAX);
   reader.end();
@@ -166,6 +166,7 @@ function readFolder(reader: Reader): BlobFolder {
 }
 
 function marksOf(mode: number, changedUs: number): FileMarks {
-  if (!isSoundMarks({ mode, changedUs })) throw invalid(`mode ${mode}, changed at ${changedUs}`);
+  if (!isSoundMarks({ mode, changedUs }))
+    throw invalid(`invalid mode ${mode} or modification time ${changedUs}`);
   return { mode, changedUs };
 }

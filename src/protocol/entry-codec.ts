@@ -73,7 +73,10 @@ export function encodeEntry(entry: Entry): Uint8Array {
 export function encodeEntries(entries: readonly Entry[]): Uint8Array {
   const bytes = new Uint8Array(entriesLength(entries));
   const end = writeEntries(entries, bytes, 0);
-  assert(end === bytes.length, 'entries took another length than computed');
+  assert(
+    end === bytes.length,
+    'the encoded length of the entries differs from the computed length',
+  );
   return bytes;
 }
 
@@ -92,14 +95,14 @@ export function decodeEntries(bytes: Uint8Array): Entry[] {
 export function readEntries(reader: ByteReader): Entry[] {
   const count = reader.varint();
   if (count * ENTRY_BYTES_MIN > reader.remaining)
-    throw invalid(`more entries than bytes: ${count}`);
+    throw invalid(`the data is too short for ${count} entries`);
   const entries: Entry[] = [];
   let before: Entry | undefined;
   for (let i = 0; i < count; i++) {
     const entry = readEntry(reader);
     if (before !== undefined && entry.index !== before.index + 1)
-      throw invalid('entry indexes do not rise by one');
-    if (before !== undefined && entry.term < before.term) throw invalid('entry terms fall');
+      throw invalid('entry indexes are not consecutive');
+    if (before !== undefined && entry.term < before.term) throw invalid('entry terms decrease');
     entries.push(entry);
     before = entry;
   }
@@ -115,7 +118,7 @@ function readEntry(reader: ByteReader): Entry {
   const config = hasConfig(kind) ? readConfig(reader) : undefined;
   const length = reader.varint();
   if (length > ENTRY_DATA_BYTES_MAX) throw invalid(`entry is too large: ${length}`);
-  if (length > 0 && !hasData(kind)) throw invalid(`${kind} entry with data`);
+  if (length > 0 && !hasData(kind)) throw invalid(`a ${kind} entry must not have data`);
   const data = reader.take(length);
   return config === undefined ? { index, term, kind, data } : { index, term, kind, config, data };
 }
@@ -124,7 +127,7 @@ function writeEntry(entry: Entry, target: Uint8Array, offset: number): number {
   const { index, term, kind, config, data } = entry;
   assert(index > 0 && term > 0, 'entry without index or term');
   assert(data.length <= ENTRY_DATA_BYTES_MAX, `entry of ${data.length} bytes is over the limit`);
-  assert(data.length === 0 || hasData(kind), `${kind} entry with data`);
+  assert(data.length === 0 || hasData(kind), `a ${kind} entry must not have data`);
   assert(
     (config !== undefined) === hasConfig(kind),
     `${kind} entry: config is missing or not allowed`,
@@ -186,10 +189,10 @@ function readConfig(reader: ByteReader): Config {
 
 function members(list: unknown, countMax: number): readonly MemberId[] {
   if (!Array.isArray(list) || list.length > countMax)
-    throw invalid('config has no list of members, or a too long one');
+    throw invalid('a member list in the config is missing or too long');
   for (const item of list) {
     if (typeof item !== 'string' || item.length > NAME_LENGTH_MAX)
-      throw invalid('config names no member');
+      throw invalid('config contains an invalid member ID');
   }
   return list as MemberId[];
 }

@@ -36,7 +36,8 @@ export function decodePack(pack: Uint8Array): PackedFile[] {
   const files: PackedFile[] = [];
   const view = new DataView(pack.buffer, pack.byteOffset, pack.byteLength);
   for (let at = 0; at < pack.byteLength;) {
-    if (at + PACK_HEAD_BYTES > pack.byteLength) throw invalid('a pack ends in a length');
+    if (at + PACK_HEAD_BYTES > pack.byteLength)
+      throw invalid('a pack ends in the middle of a length prefix');
     const length = view.getUint32(at);
     at += PACK_HEAD_BYTES;
     const gap = gaps[GAP - length];

@@ -47,7 +47,7 @@ export function encodePiece({ id, offset, total, bytes, rawBytes }: Piece): Uint
 export function decodePiece(message: Uint8Array): Piece {
   const isCompressed = message[0] === MARK_COMPRESSED;
   const headBytes = isCompressed ? COMPRESSED_HEAD_BYTES : HEAD_BYTES;
-  if (message.byteLength < headBytes) throw invalid('a piece without its head');
+  if (message.byteLength < headBytes) throw invalid('the header of a blob piece is truncated');
   const view = new DataView(message.buffer, message.byteOffset, message.byteLength);
   const id = view.getFloat64(1);
   const offset = view.getUint32(9);
@@ -55,14 +55,19 @@ export function decodePiece(message: Uint8Array): Piece {
   const bytes = message.subarray(headBytes);
   const rawBytes = isCompressed ? view.getUint32(HEAD_BYTES) : null;
   if (!Number.isSafeInteger(id) || id < 0 || Object.is(id, -0))
-    throw invalid('the number of an answer is none');
-  if (total > MESSAGE_BYTES_MAX) throw invalid(`${total} is over ${MESSAGE_BYTES_MAX}`);
+    throw invalid('a blob piece has an invalid request ID');
+  if (total > MESSAGE_BYTES_MAX)
+    throw invalid(`a response of ${total} bytes exceeds the limit of ${MESSAGE_BYTES_MAX}`);
   if (bytes.byteLength > BLOB_PIECE_BYTES)
-    throw invalid(`a piece of ${bytes.byteLength} bytes is over ${BLOB_PIECE_BYTES}`);
+    throw invalid(`a piece of ${bytes.byteLength} bytes exceeds the limit of ${BLOB_PIECE_BYTES}`);
   if (rawBytes !== null && rawBytes > BLOB_PIECE_BYTES)
-    throw invalid(`a piece of ${rawBytes} bytes, compressed, is over ${BLOB_PIECE_BYTES}`);
+    throw invalid(
+      `a compressed piece expands to ${rawBytes} bytes, which exceeds the limit of ${BLOB_PIECE_BYTES}`,
+    );
   // Who compresses sends what became less: so nothing costs more to read than its bytes would.
   if (rawBytes !== null && bytes.byteLength >= rawBytes)
-    throw invalid(`a piece of ${rawBytes} bytes was compressed to ${bytes.byteLength}`);
+    throw invalid(
+      `a compressed piece of ${bytes.byteLength} bytes is not smaller than its original ${rawBytes} bytes`,
+    );
   return { type: 'piece', id, offset, total, bytes, rawBytes };
 }

@@ -48,7 +48,8 @@ export function decodePlain(bytes: Uint8Array): Plain {
   } catch (error) {
     throw invalid(`not CBOR: ${error instanceof Error ? error.message : String(error)}`);
   }
-  if (!isPlain(value)) throw invalid('a value that is no list, text, number, flag, null or bytes');
+  if (!isPlain(value))
+    throw invalid('expected only lists, strings, numbers, booleans, null and bytes');
   return value;
 }
 

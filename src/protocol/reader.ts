@@ -104,8 +104,8 @@ export class Reader {
 
   string(lengthMax = NAME_LENGTH_MAX): string {
     const value = this.#next();
-    if (typeof value !== 'string') throw this.#fail('a text');
-    if (value.length > lengthMax) throw this.#fail(`a text of at most ${lengthMax} characters`);
+    if (typeof value !== 'string') throw this.#fail('a string');
+    if (value.length > lengthMax) throw this.#fail(`a string of at most ${lengthMax} characters`);
     return value;
   }
 
@@ -115,9 +115,9 @@ export class Reader {
 
   oneOf<const T extends string>(allowed: readonly T[]): T {
     const value = this.#next();
-    if (typeof value !== 'number' || !Number.isInteger(value)) throw this.#fail('a code');
+    if (typeof value !== 'number' || !Number.isInteger(value)) throw this.#fail('an enum value');
     const found = allowed[value];
-    if (found === undefined) throw this.#fail(`a code below ${allowed.length}`);
+    if (found === undefined) throw this.#fail(`an enum value below ${allowed.length}`);
     return found;
   }
 
@@ -137,7 +137,7 @@ export class Reader {
   list<T>(item: (reader: Reader) => T, lengthMax = LIST_LENGTH_MAX): T[] {
     const value = this.#next();
     if (!Array.isArray(value)) throw this.#fail('a list');
-    if (value.length > lengthMax) throw this.#fail(`a list of at most ${lengthMax}`);
+    if (value.length > lengthMax) throw this.#fail(`a list of at most ${lengthMax} items`);
     return value.map((entry) => item(new Reader(entry, this.#surplus)));
   }
 
@@ -147,7 +147,7 @@ export class Reader {
 
   /** What is left is texts. */
   rest(countMax: number, lengthMax = NAME_LENGTH_MAX): string[] {
-    if (this.remaining > countMax) throw this.#fail(`a list of at most ${countMax}`);
+    if (this.remaining > countMax) throw this.#fail(`a list of at most ${countMax} items`);
     const out: string[] = [];
     while (this.remaining > 0) out.push(this.string(lengthMax));
     return out;
@@ -155,7 +155,7 @@ export class Reader {
 
   ints(countMax = LIST_LENGTH_MAX): number[] {
     const reader = this.sub();
-    if (reader.remaining > countMax) throw this.#fail(`a list of at most ${countMax}`);
+    if (reader.remaining > countMax) throw this.#fail(`a list of at most ${countMax} items`);
     const out: number[] = [];
     while (reader.remaining > 0) out.push(reader.int());
     return out;
@@ -164,7 +164,7 @@ export class Reader {
   sub(lengthMax = Infinity): Reader {
     const value = this.#next();
     if (!Array.isArray(value)) throw this.#fail('a list');
-    if (value.length > lengthMax) throw this.#fail(`a list of at most ${lengthMax}`);
+    if (value.length > lengthMax) throw this.#fail(`a list of at most ${lengthMax} items`);
     return new Reader(value, this.#surplus);
   }
 
@@ -176,7 +176,8 @@ export class Reader {
 
   record<T>(value: (reader: Reader) => T, countMax = 4096): Record<string, T> {
     const reader = this.sub();
-    if (reader.remaining > countMax * 2) throw this.#fail(`a record of at most ${countMax}`);
+    if (reader.remaining > countMax * 2)
+      throw this.#fail(`a record of at most ${countMax} entries`);
     const entries: Array<[string, T]> = [];
     while (reader.remaining > 0) entries.push([reader.string(), value(reader)]);
     return Object.fromEntries(entries);
@@ -188,7 +189,8 @@ export class Reader {
 
   end(): void {
     if (this.remaining === 0) return;
-    if (this.#surplus === undefined) throw invalid(`${this.remaining} fields too many`);
+    if (this.#surplus === undefined)
+      throw invalid(`the record has ${this.remaining} unexpected trailing fields`);
     this.#surplus.found = true;
   }
 }
@@ -204,7 +206,7 @@ function toJson(value: unknown, depth: number): Json {
   if (value instanceof Map) {
     const entries: Array<[string, Json]> = [];
     for (const [key, item] of value) {
-      if (typeof key !== 'string') throw invalid('a key is not a text');
+      if (typeof key !== 'string') throw invalid('a key is not a string');
       entries.push([key, toJson(item, depth + 1)]);
     }
     return Object.fromEntries(entries);

@@ -106,7 +106,7 @@ function numberItem({ whole, min }: NumberShape, max: number): Item<Reader> {
     write: (value) => value - least,
     read: (reader) => {
       const value = reader.int() + least;
-      if (value > max) throw invalid(`${value} is over ${max}`);
+      if (value > max) throw invalid(`${value} exceeds the maximum of ${max}`);
       return value;
     },
   };

@@ -25,7 +25,7 @@ export class SlicedReader {
   /** The next fields, as many as `count`, decoded at once. */
   fields(count: number): Reader {
     if (this.#remaining < count)
-      throw invalid(`a list has ${count - this.#remaining} fields too few`);
+      throw invalid(`a list is missing ${count - this.#remaining} fields`);
     this.#remaining -= count;
     return new Reader(
       Array.from({ length: count }, () => this.#cursor.value()),
@@ -46,7 +46,7 @@ export class SlicedReader {
     if (this.#remaining-- === 0) throw invalid('a list is missing');
     const length = this.#cursor.list();
     if (length > lengthMax)
-      throw invalid(`a list of ${length} items, at most ${lengthMax} are allowed`);
+      throw invalid(`a list of ${length} items exceeds the limit of ${lengthMax}`);
     const items: T[] = [];
     while (items.length < length) {
       const before = this.#cursor.position;
@@ -62,6 +62,6 @@ export class SlicedReader {
       this.#cursor.value();
       this.#surplus.found = true;
     }
-    if (!this.#cursor.ended) throw invalid('there is more than was expected');
+    if (!this.#cursor.ended) throw invalid('unexpected trailing data');
   }
 }

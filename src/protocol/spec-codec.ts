@@ -151,8 +151,7 @@ export function* decodeSpecInSlices(
   };
   // The reducer sees to the rest of a FilesRef; what a name is, it does not know.
   for (const { cid } of submittedFiles(params).values())
-    if (readCid(cid) === undefined)
-      throw invalid(`${JSON.stringify(cid)} is not the name of a blob`);
+    if (readCid(cid) === undefined) throw invalid(`${JSON.stringify(cid)} is not a valid CID`);
   // With the fields of a later version they are not the bytes of this specification, and must not come into the log.
   if (!surplus.found) encodedSpecs.set(spec, bytes);
   return spec;
@@ -163,7 +162,8 @@ function readModule(fields: Reader, templates: readonly ModuleTemplate[]): Modul
   const needs = fields.ints(MODULES_MAX);
   const shared = templates[fields.int()];
   fields.end();
-  if (shared === undefined) throw invalid(`module ${name} names a template that is not there`);
+  if (shared === undefined)
+    throw invalid(`module ${name} refers to a template that does not exist`);
   return { name, needs, ...shared };
 }
 
@@ -282,7 +282,7 @@ export function readFilesRef(reader: Reader): FilesRef {
 function readName(reader: Reader): Cid {
   const text = reader.string();
   const read = readCid(text);
-  if (read === undefined) throw invalid(`${JSON.stringify(text)} is not the name of a blob`);
+  if (read === undefined) throw invalid(`${JSON.stringify(text)} is not a valid CID`);
   return read.cid;
 }
 

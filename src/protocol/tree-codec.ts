@@ -33,7 +33,7 @@ export function* encodeTreeInSlices(
     if (!isSafePath(path))
       throw new SkeinError(
         'BLOB_INVALID',
-        `${JSON.stringify(path.slice(0, 200))} cannot be a path in a list of files: it is longer than ${PATH_LENGTH_MAX} characters, or holds what not every machine can have in a name`,
+        `${JSON.stringify(path.slice(0, 200))} cannot be used in a file list: the path is longer than ${PATH_LENGTH_MAX} characters or is not a portable relative path`,
       );
     if (slice.spent(PATH_STEPS)) yield undefined;
   }
@@ -51,7 +51,7 @@ export function* encodeTreeInSlices(
   if (bytes.byteLength > TREE_BYTES_MAX)
     throw new SkeinError(
       'BLOB_TOO_LARGE',
-      `a list of ${files.length} files has ${bytes.byteLength} bytes, at most ${TREE_BYTES_MAX} are allowed: shorten their paths`,
+      `a list of ${files.length} files takes ${bytes.byteLength} bytes, but the limit is ${TREE_BYTES_MAX}; shorten their paths`,
     );
   return bytes;
 }
@@ -70,7 +70,7 @@ export function* decodeTreeInSlices(
     // What a later version says of a file beyond this is skipped: the files are there all the same.
     const reader = new SlicedReader(bytes, { found: false });
     const version = reader.fields(1).int();
-    if (version !== VERSION) throw invalid(`version ${version}`);
+    if (version !== VERSION) throw invalid(`unsupported version ${version}`);
     const files = yield* reader.list(readFile, FILES_COUNT_MAX, slice);
     reader.end();
     yield* checkPaths(files, slice);
@@ -78,7 +78,7 @@ export function* decodeTreeInSlices(
   } catch (error) {
     throw new SkeinError(
       'BLOB_INVALID',
-      `a list of files cannot be read: ${error instanceof Error ? error.message : String(error)}`,
+      `cannot read a file list: ${error instanceof Error ? error.message : String(error)}`,
       {},
       { cause: error },
     );
@@ -92,11 +92,13 @@ function* checkPaths(files: readonly BlobFile[], slice: Slice): Generator<undefi
     paths.add(path);
     if (slice.spent(PATH_STEPS)) yield undefined;
   }
-  if (paths.size !== files.length) throw invalid('a path twice');
+  if (paths.size !== files.length) throw invalid('a path is listed twice');
   for (const path of paths) {
     for (let at = path.indexOf('/'); at !== -1; at = path.indexOf('/', at + 1)) {
       if (paths.has(path.slice(0, at)))
-        throw invalid(`${JSON.stringify(path.slice(0, at).slice(0, 100))} is a file and a folder`);
+        throw invalid(
+          `${JSON.stringify(path.slice(0, at).slice(0, 100))} is both a file and a directory`,
+        );
     }
     if (slice.spent(PATH_STEPS)) yield undefined;
   }
@@ -105,11 +107,11 @@ function* checkPaths(files: readonly BlobFile[], slice: Slice): Generator<undefi
 function readFile(reader: Reader): BlobFile {
   const path = reader.string(PATH_LENGTH_MAX);
   if (!isSafePath(path))
-    throw invalid(`${JSON.stringify(path.slice(0, 100))} is no path inside of a folder`);
+    throw invalid(`${JSON.stringify(path.slice(0, 100))} is not a safe relative path`);
   const read = readCid(reader.string());
-  if (read === undefined) throw invalid('a file without the name of a blob');
+  if (read === undefined) throw invalid('a file has an invalid CID');
   const size = reader.int();
-  if (size > BLOB_BYTES_MAX) throw invalid(`a file of ${size} bytes`);
+  if (size > BLOB_BYTES_MAX) throw invalid(`a file of ${size} bytes exceeds the size limit`);
   const file: BlobFile = { path, cid: read.cid, size, executable: reader.boolean() };
   reader.end();
   return file;
@@ -140,9 +142,10 @@ export function windowsProblem(path: string): string {
     const quoted = JSON.stringify(part.slice(0, 100));
     const sign = part.split('').find((each) => '<>:"|?*'.includes(each) || each < ' ');
     if (sign !== undefined)
-      return `${quoted} has ${JSON.stringify(sign)}, which no name may have there`;
-    if (/[. ]$/.test(part)) return `${quoted} ends with a dot or a space, which no name may there`;
-    if (DEVICES.test(part)) return `${quoted} is the name of a device there`;
+      return `${quoted} contains ${JSON.stringify(sign)}, which Windows does not allow in file names`;
+    if (/[. ]$/.test(part))
+      return `${quoted} ends with a dot or a space, which Windows does not allow`;
+    if (DEVICES.test(part)) return `${quoted} is a reserved device name on Windows`;
   }
   return '';
 }

@@ -36,7 +36,7 @@ export class CborCursor {
     const value: unknown = cbor(() => tokensToObject(this.#tokens, wireCbor));
     // One of two marks of the package: nothing is left, or a break without a beginning.
     if (typeof value === 'symbol')
-      throw new SkeinError('FRAME_INVALID', 'not CBOR: it ends too early');
+      throw new SkeinError('FRAME_INVALID', 'not CBOR: unexpected end of data');
     return value;
   }
 

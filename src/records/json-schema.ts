@@ -8,7 +8,7 @@ const wellFormed = (value: string): boolean => value.isWellFormed();
 function textSchema({ min, max, pattern }: TextShape): z.ZodString {
   const text = (min === 0 ? z.string() : z.string().min(min))
     .max(max)
-    .refine(wellFormed, 'whole characters');
+    .refine(wellFormed, 'must be well-formed Unicode');
   return pattern === undefined ? text : text.regex(pattern);
 }
 
@@ -32,7 +32,7 @@ export function schemaOf(shape: AnyShape, json: z.ZodType): z.ZodType {
     case 'values':
       return z.array(schemaOf(shape.item, json)).max(shape.countMax);
     case 'byHand':
-      throw new TypeError('it has a form on the wire only');
+      throw new TypeError('a hand-written shape has a wire format but no schema');
     case 'textMap':
       return z
         .record(
@@ -41,7 +41,7 @@ export function schemaOf(shape: AnyShape, json: z.ZodType): z.ZodType {
         )
         .refine(
           (value) => Object.keys(value).length <= shape.countMax,
-          `at most ${shape.countMax} entries`,
+          `must have at most ${shape.countMax} entries`,
         );
     case 'list':
       return z.array(schemaOf(shape.item, json)).max(shape.countMax);

@@ -221,7 +221,7 @@ export const moduleTemplate = struct({
   description: word(
     1,
     text(limits.DESCRIPTION_LENGTH_MAX, 1),
-    'What the module does, for people: shown in the plan and in `runs view`',
+    'A description of the module, shown in the plan and in `runs view`',
   ),
   /** What there is of its outputs when it fails is kept, too: nobody takes it, people look at it. */
   outputsOnFailure: added(1, flag),

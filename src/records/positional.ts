@@ -223,7 +223,9 @@ class Compiler<R extends ListReader> {
   #spread({ fields }: StructShape, name: string, what: string): Positional<any, R> {
     const { [name]: inner, ...others } = fields;
     if (inner?.kind !== 'union' || Object.values(others).some(({ kind }) => kind === 'added'))
-      throw new TypeError(`${name} is no union, or stands beside a field that was added`);
+      throw new TypeError(
+        `${name} cannot be spread: it must be a union in a struct without added fields`,
+      );
     const { type, variants } = this.#variants(inner, what);
     const rest = this.#struct({ kind: 'struct', fields: others }, what);
     return {

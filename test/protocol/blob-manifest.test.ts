@@ -44,7 +44,7 @@ test('a name is read back to what it was made of', () => {
 
 test('what is no digest has no name', () => {
   for (const length of [0, 31, 33, 64])
-    assert.throws(() => cidOf('raw', new Uint8Array(length)), /names no blob/);
+    assert.throws(() => cidOf('raw', new Uint8Array(length)), /cannot build a CID/);
 });
 
 test('second spellings, other hashes, versions and codecs are no names', () => {

@@ -199,5 +199,5 @@ test('fields that a later version appended to a specification are skipped, and n
 
 test('a log entry with more fields than this version knows is refused: its state would be another one', () => {
   const fields = decode(bytesOf(released['command']![0]!)) as unknown[];
-  assert.throws(() => decodeCommand(encode([...fields, 1])), /too many/);
+  assert.throws(() => decodeCommand(encode([...fields, 1])), /trailing fields/);
 });

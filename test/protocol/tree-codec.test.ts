@@ -69,10 +69,10 @@ test('a path that leads elsewhere, or nowhere, is none', () => {
 });
 
 test('files that cannot be there at once', () => {
-  assert.throws(() => decodeTree(encodeTree([entry('a'), entry('a')])), /a path twice/);
+  assert.throws(() => decodeTree(encodeTree([entry('a'), entry('a')])), /a path is listed twice/);
   assert.throws(
     () => decodeTree(encodeTree([entry('a/b/c'), entry('a/b'), entry('a/bc')])),
-    /"a\/b" is a file and a folder/,
+    /"a\/b" is both a file and a directory/,
   );
 });
 

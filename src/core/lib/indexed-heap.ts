@@ -29,14 +29,14 @@ export class IndexedHeap<T extends Positioned> {
   }
 
   push(item: T): void {
-    assert(item.position === -1, 'an item is in one heap at a time');
+    assert(item.position === -1, 'the item is already in a heap');
     this.items.push(item);
     this.siftUp(item, this.items.length - 1);
   }
 
   remove(item: T): void {
     const { position } = item;
-    assert(this.items[position] === item, 'only what is in a heap is taken out of it');
+    assert(this.items[position] === item, 'cannot remove an item that is not in this heap');
     const last = this.items.pop()!;
     item.position = -1;
     if (last === item) return;
@@ -48,7 +48,7 @@ export class IndexedHeap<T extends Positioned> {
   /** Call after the order of an item changed. */
   changed(item: T): void {
     const { position } = item;
-    assert(this.items[position] === item, 'only what is in a heap changes its place in it');
+    assert(this.items[position] === item, 'cannot reorder an item that is not in this heap');
     this.siftUp(item, position);
     if (item.position === position) this.siftDown(item, position);
   }

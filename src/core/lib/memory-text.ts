@@ -24,14 +24,14 @@ export function memoryText({ memoryUsed = 0, memoryAsked = 0 }: MemoryShown): st
   if (memoryUsed === 0) return '';
   if (memoryAsked === 0) return `used ${sizeText(memoryUsed)} of memory`;
   const advice = memoryAdvice({ memoryUsed, memoryAsked });
-  return `asked for ${sizeText(memoryAsked)} of memory and used ${sizeText(memoryUsed)}${advice === '' ? '' : `: ${advice}`}`;
+  return `requested ${sizeText(memoryAsked)} of memory and used ${sizeText(memoryUsed)}${advice === '' ? '' : `: ${advice}`}`;
 }
 
 /** What `requires` had better say; '' when it fits, or asks for nothing. */
 export function memoryAdvice({ memoryUsed = 0, memoryAsked = 0 }: MemoryShown): string {
   if (memoryUsed === 0 || memoryAsked === 0) return '';
-  if (memoryUsed > memoryAsked) return 'its node may run out of it; ask for more';
+  if (memoryUsed > memoryAsked) return 'request more, or its node may run out of memory';
   return memoryAsked > 2 * memoryUsed && memoryAsked - memoryUsed >= SPARE_BYTES_MIN
-    ? 'ask for less, and more modules run at a time'
+    ? 'request less so that more modules can run in parallel'
     : '';
 }

@@ -50,13 +50,13 @@ export class PlainReader {
   /** A safe integer from 0. */
   count(): number {
     const value = this.number();
-    if (!Number.isSafeInteger(value) || value < 0) throw this.wrong('a count');
+    if (!Number.isSafeInteger(value) || value < 0) throw this.wrong('a non-negative integer');
     return value;
   }
 
   flag(): boolean {
     const value = this.next();
-    if (typeof value !== 'boolean') throw this.wrong('a flag');
+    if (typeof value !== 'boolean') throw this.wrong('a boolean');
     return value;
   }
 

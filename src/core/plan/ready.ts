@@ -86,7 +86,7 @@ export class ReadyModules {
 
   /** From here on modules of this run are queued, but none is given away before `complete`: the first to be claimed would be those that happened to be queued first. */
   add(record: RunRecord, remainingMs: Float64Array, averageMs: number): void {
-    assert(!this.runs.has(record.number), 'a run is added once');
+    assert(!this.runs.has(record.number), 'the run was already added to the planner');
     this.runs.set(
       record.number,
       plannedRun(record, this.unapplied.changeOf(record.number), remainingMs, averageMs),

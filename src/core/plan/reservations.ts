@@ -35,7 +35,7 @@ export class Reservations {
     const reservation = this.bySession.get(session);
     assert(
       reservation !== undefined && reservation.milliCpu >= milliCpu && reservation.memory >= memory,
-      'what is given back was reserved',
+      'released more resources than were reserved',
     );
     reservation.milliCpu -= milliCpu;
     reservation.memory -= memory;

@@ -221,7 +221,7 @@ function votersWithoutLeader(view: View): VoterChoice {
   if (size === 0) return { voters: config.voters, why: '' };
   const kept = view.pick(stay, size, []);
   const voters = [...kept, ...view.pick(promotable, size - kept.length, kept)];
-  return { voters, why: `leader ${self} leaves` };
+  return { voters, why: `leader ${self} is leaving` };
 }
 
 /** Members that count for the target: voters that keep their place, and everybody who could be given one. */
@@ -247,7 +247,7 @@ function nextVoters(view: View): VoterChoice {
     if (size <= stay.length) return { voters: config.voters, why: '' };
     return {
       voters: [...stay, ...view.pick(promotable, size - stay.length, stay)],
-      why: `growth from ${stay.length} to ${size} voters`,
+      why: `growing from ${stay.length} to ${size} voters`,
     };
   }
   const asked = gone.some((id) => view.mustGo(id));
@@ -267,7 +267,10 @@ function nextVoters(view: View): VoterChoice {
     ),
   ];
   const voters = [...kept, ...view.pick(substitutes, size - kept.length, kept)];
-  return { voters, why: `${gone.join(', ')} ${asked ? 'leaves' : 'dead'}` };
+  return {
+    voters,
+    why: `removing ${asked ? 'departing' : 'dead'} ${gone.length === 1 ? 'voter' : 'voters'} ${gone.join(', ')}`,
+  };
 }
 
 /** Present standbys first, so that nothing churns; then members that are on their way to become voters, then spares. */
@@ -317,10 +320,10 @@ function describeStandbys(
 ): string {
   const joins = standbys
     .filter((id) => !config.standbys.includes(id))
-    .map((id) => `${id} joins as standby`);
+    .map((id) => `adding standby ${id}`);
   const leaves = config.standbys
     .filter((id) => !standbys.includes(id))
-    .map((id) => `standby ${id} goes`);
-  const evicted = removed.slice(config.removed.length).map((id) => `${id} is evicted`);
+    .map((id) => `removing standby ${id}`);
+  const evicted = removed.slice(config.removed.length).map((id) => `evicting ${id}`);
   return [...joins, ...leaves, ...evicted].join(', ');
 }

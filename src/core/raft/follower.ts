@@ -23,7 +23,7 @@ function acceptLeader(core: Core, from: MemberId, term: Term): boolean {
     core.outbox.note({
       type: 'alarm',
       member: from,
-      reason: `claims to lead term ${term}, which ${core.leader} leads`,
+      reason: `claims to be the leader of term ${term}, but ${core.leader} is the leader`,
     });
     return false;
   }
@@ -50,7 +50,7 @@ export function onAppend(core: Core, from: MemberId, message: Append): void {
     core.outbox.note({
       type: 'alarm',
       member: from,
-      reason: `its log contradicts what is committed here at ${contradiction}`,
+      reason: `its log contradicts the committed entry at index ${contradiction}`,
     });
     return;
   }

@@ -114,7 +114,7 @@ export class RaftLog {
       assert(entry.index === this.lastIndex + 1, `log gap: ${entry.index} after ${this.lastIndex}`);
       assert(
         entry.term >= this.lastTerm,
-        `log term goes back: ${entry.term} after ${this.lastTerm}`,
+        `log term decreased: ${entry.term} after ${this.lastTerm}`,
       );
       this.#entries.push(entry);
       if (entry.config !== undefined)

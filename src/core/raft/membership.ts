@@ -68,12 +68,12 @@ function malformed(
     return 'a member is listed twice';
   // A set that is not touched may stay as it is: tests and old logs have others.
   if (!VOTER_COUNTS.includes(voters.length) && !sameMembers(current.voters, voters))
-    return `${voters.length} voters, want 1, 3 or 5`;
+    return `${voters.length} voters, expected 1, 3 or 5`;
   if (standbys.length > STANDBYS_MAX) return `${standbys.length} standbys, at most ${STANDBYS_MAX}`;
   if (removed.length > REMOVED_MAX)
     return `${removed.length} removed members, at most ${REMOVED_MAX}`;
   const back = [...voters, ...standbys].find((member) => removed.includes(member));
-  return back === undefined ? undefined : `${back} was removed and cannot come back`;
+  return back === undefined ? undefined : `${back} was removed and cannot rejoin`;
 }
 
 /** Each promotee must be a standby that acked, synced, the last index as it was at some moment of the last E. */

@@ -7,46 +7,46 @@ export const raftMutants = [
     name: 'no-prevote',
     rule: 'rule 1',
     breaks:
-      'An election starts with Vote at once, so a node that was cut off deposes a healthy leader when it returns.',
+      'An election skips PreVote, so a partitioned node deposes a healthy leader when it reconnects.',
   },
   {
     name: 'prevote-while-hearing-leader',
     rule: 'rule 1',
-    breaks: 'PreVote is granted although a live leader is heard.',
+    breaks: 'PreVote is granted although the voter is in contact with a leader.',
   },
   {
     name: 'prevote-silent',
     rule: 'rule 1',
     breaks:
-      'PreVote is dropped instead of rejected while a leader is heard, so the asker never learns the term.',
+      'PreVote is dropped instead of rejected while the voter is in contact with a leader, so the sender never learns the term.',
   },
   {
     name: 'no-term-adoption',
     rule: 'rule 1',
     breaks:
-      'The term in a PreVote rejection is not adopted: a long log with a low term and a short log with a high term block each other for ever.',
+      'The term in a PreVote rejection is not adopted: a long log with a low term and a short log with a high term block each other forever.',
   },
   {
     name: 'transfer-respects-lease',
     rule: 'rule 2',
     breaks:
-      'Vote with `transfer` is dropped by voters that hear the old leader, so a transfer never completes.',
+      'Vote with `transfer` is dropped by voters that are in contact with the old leader, so a transfer never completes.',
   },
   {
     name: 'transfer-to-laggard',
     rule: 'rule 2',
     breaks:
-      'The target of a transfer campaigns without the last entries of the leader: an election for nothing, and a new term.',
+      'The target of a transfer campaigns without the latest entries of the leader, which wastes an election and a term.',
   },
   {
     name: 'transfer-to-standby',
     rule: 'rule 2',
-    breaks: 'Leadership may be handed to a member without a vote.',
+    breaks: 'Leadership may be transferred to a non-voting member.',
   },
   {
     name: 'vote-while-hearing-leader',
     rule: 'rule 3',
-    breaks: 'Vote is judged although a live leader is heard.',
+    breaks: 'A Vote request is processed although the voter is in contact with a leader.',
   },
   {
     name: 'no-check-quorum',
@@ -57,7 +57,7 @@ export const raftMutants = [
     name: 'check-quorum-by-receipt',
     rule: 'rule 4',
     breaks:
-      'Contact is dated by when an answer came in, not by when the Append was sent, so late answers keep a leader up.',
+      'CheckQuorum uses the arrival time of a reply instead of the send time of the Append, so late replies keep a leader in place.',
   },
   {
     name: 'remember-leadership',
@@ -89,7 +89,8 @@ export const raftMutants = [
   {
     name: 'joint-not-finished',
     rule: 'rule 6',
-    breaks: 'Nobody appends the final configuration, so the cell stays joint for ever.',
+    breaks:
+      'The final configuration is never appended, so the cell stays in joint consensus forever.',
   },
   {
     name: 'full-timeout-retry',
@@ -105,7 +106,7 @@ export const raftMutants = [
     name: 'fast-path-unchecked',
     rule: 'rule 8',
     breaks:
-      'PreVote with `lostLeader` is believed without looking at the own connection, so one broken link deposes a leader.',
+      'PreVote with `lostLeader` is trusted without checking the local connection to the leader, so one broken link deposes a leader.',
   },
   {
     name: 'nonvoter-campaigns',
@@ -115,27 +116,30 @@ export const raftMutants = [
   {
     name: 'removed-accepted',
     rule: 'rule 9',
-    breaks: 'Messages of removed members are judged like any other.',
+    breaks: 'Messages of removed members are processed like any other.',
   },
   {
     name: 'ack-own-last-index',
     rule: 'rule 10',
-    breaks: 'AppendReply acknowledges the whole own log instead of what that message proved.',
+    breaks:
+      'AppendReply acknowledges the entire log of the follower instead of the entries that the Append covered.',
   },
   {
     name: 'no-turns',
     rule: 'rule 11',
-    breaks: 'The followers of a silent leader wait for anything up to 2E, each by chance.',
+    breaks:
+      'The followers of a silent leader each wait a random time of up to two election timeouts.',
   },
   {
     name: 'reply-before-sync-term',
     rule: 'fsync (a)',
-    breaks: 'A reply with a new term leaves before the term is synced.',
+    breaks: 'A reply with a new term is sent before the term is synced.',
   },
   {
     name: 'reply-before-sync-vote',
     rule: 'fsync (b)',
-    breaks: 'A granted vote leaves, and the own vote counts, before it is synced.',
+    breaks:
+      'A granted vote is sent, and a candidate counts its own vote, before the vote is synced.',
   },
   {
     name: 'reply-before-sync-append',
@@ -145,7 +149,7 @@ export const raftMutants = [
   {
     name: 'reply-before-sync-snapshot',
     rule: 'fsync (d)',
-    breaks: 'A snapshot is acknowledged before it is in force on disk.',
+    breaks: 'A snapshot is acknowledged before it is installed on disk.',
   },
   {
     name: 'leader-counts-unsynced',
@@ -155,7 +159,7 @@ export const raftMutants = [
   {
     name: 'single-majority-in-joint',
     rule: '§5',
-    breaks: 'While a change is joint only the new majority counts for votes and commits.',
+    breaks: 'During joint consensus, only the new majority counts for votes and commits.',
   },
   {
     name: 'final-by-outsider',
@@ -166,12 +170,12 @@ export const raftMutants = [
     name: 'final-to-demoted',
     rule: '§5',
     breaks:
-      'Members that lose their vote hold the final configuration before it is committed; then nobody may be electable.',
+      'Demoted members receive the final configuration before it is committed, which can leave no member electable.',
   },
   {
     name: 'promote-unsynced',
     rule: '§5',
-    breaks: 'A member becomes voter without having caught up.',
+    breaks: 'A member becomes a voter without having caught up.',
   },
   {
     name: 'vote-without-log-check',
@@ -188,18 +192,18 @@ export const raftMutants = [
     name: 'read-unconfirmed',
     rule: 'ReadIndex',
     breaks:
-      'ReadIndex is answered without asking a majority, so a leader that was deposed and does not know answers with the past.',
+      'ReadIndex is answered without confirmation from a quorum, so a deposed leader serves stale reads.',
   },
   {
     name: 'lease-forever',
     rule: 'planner lease',
-    breaks: 'The planner lease lasts as long as the office, whoever answers.',
+    breaks: 'The planner lease lasts for the whole term, even if no follower replies.',
   },
   {
     name: 'window-unbounded',
     rule: 'S26',
     breaks:
-      'A follower that answers nothing is sent more and more, and the leader remembers all of it.',
+      'The in-flight window is unbounded, so the leader keeps sending to a follower that never replies and tracks every Append.',
   },
 ] as const;
 

@@ -294,9 +294,9 @@ export class Raft {
         : state.transfer !== undefined
           ? 'leadership is being transferred'
           : state.uncommittedBytes >= UNCOMMITTED_BYTES_MAX
-            ? 'too much is not committed yet'
+            ? 'too many uncommitted entries'
             : commands.some((command) => command.length > ENTRY_BYTES_MAX)
-              ? `a command is over ${ENTRY_BYTES_MAX} bytes`
+              ? `a command exceeds ${ENTRY_BYTES_MAX} bytes`
               : commands.length === 0
                 ? 'nothing to propose'
                 : undefined;

@@ -215,6 +215,6 @@ function wentBack(core: Core, progress: Progress, meet: LogIndex): void {
   core.outbox.note({
     type: 'alarm',
     member: progress.member,
-    reason: `had synced its log up to ${before}, now only up to ${Math.max(0, meet)}`,
+    reason: `its synced log shrank from index ${before} to ${Math.max(0, meet)}`,
   });
 }

@@ -177,7 +177,7 @@ export class Core {
   }
 
   setHard(term: Term, votedFor: MemberId | ''): void {
-    assert(term >= this.term, `term goes back from ${this.term} to ${term}`);
+    assert(term >= this.term, `term decreased from ${this.term} to ${term}`);
     this.term = term;
     this.votedFor = votedFor;
     this.outbox.hard({ term, votedFor });

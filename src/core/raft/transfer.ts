@@ -16,7 +16,7 @@ export function onTransfer(core: Core, target: MemberId): void {
 
 function whyNot(core: Core, leading: Leading, target: MemberId): string | undefined {
   if (leading.transfer !== undefined) return 'leadership is being transferred';
-  if (target === core.self) return 'leads already';
+  if (target === core.self) return 'the target is already the leader';
   // In a joint phase that is a voter of the new set: somebody who may append the final entry.
   if (!core.config.voters.includes(target) && !mutant(core, 'transfer-to-standby'))
     return `${target} is not a voter`;

@@ -53,9 +53,9 @@ test('an item is in one heap at a time, and only what is in a heap changes there
   const [one, other] = [new IndexedHeap<Item>(before), new IndexedHeap<Item>(before)];
   const item: Item = { id: 1, key: 1, position: -1 };
   one.push(item);
-  assert.throws(() => other.push(item), /one heap at a time/);
+  assert.throws(() => other.push(item), /already in a heap/);
   one.remove(item);
-  assert.throws(() => one.changed(item), /only what is in a heap/);
+  assert.throws(() => one.changed(item), /not in this heap/);
   other.push(item);
   assert.equal(other.peek(), item);
 });

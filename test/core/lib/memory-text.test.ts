@@ -9,9 +9,9 @@ test('what was used stands beside what was asked for, with advice where they are
     [0, 4, '', ''],
     [1.5, 0, '1.5 GiB', ''],
     [3, 4, '3 GiB of 4 GiB', ''],
-    [3.1, 16, '3.1 GiB of 16 GiB', 'ask for less, and more modules run at a time'],
+    [3.1, 16, '3.1 GiB of 16 GiB', 'request less so that more modules can run in parallel'],
     [0.1, 0.4, '102.4 MiB of 409.6 MiB', ''],
-    [5, 4, '5 GiB of 4 GiB', 'its node may run out of it; ask for more'],
+    [5, 4, '5 GiB of 4 GiB', 'request more, or its node may run out of memory'],
   ];
   for (const [used, asked, cell, advice] of cases) {
     const shown = { memoryUsed: used * GIB, memoryAsked: asked * GIB };
@@ -21,6 +21,6 @@ test('what was used stands beside what was asked for, with advice where they are
   assert.equal(memoryText({}), '');
   assert.equal(
     memoryText({ memoryUsed: 3 * GIB, memoryAsked: 4 * GIB }),
-    'asked for 4 GiB of memory and used 3 GiB',
+    'requested 4 GiB of memory and used 3 GiB',
   );
 });

@@ -53,7 +53,7 @@ test('a node goes with an input: only what takes it waits, and says for whom; wi
   assert.deepEqual(names(cell, cell.claimAll()), ['one', 'none']);
   assert.equal(
     explain(cell.state, run, 2),
-    'needs files of first, and node-a, which has them, is not there; if nobody comes back, first runs again',
+    'needs the artifacts of first, which are stored on node-a (offline); if they stay unavailable, first will run again',
   );
   assert.equal(cell.planner.nextWakeAt(cell.now), cell.now + INPUTS_LOOKED_MS);
   assert.equal(cell.planner.queuedCount, 1, 'it is not forgotten');
@@ -145,7 +145,10 @@ test('what cleans up waits for lost files for a while, and is executed without t
   cell.apply({ type: 'sessionExpire', session: sessions[0]!, reason: 'silent' });
   cell.apply({ type: 'cancel', run, reason: '' });
   assert.deepEqual(names(cell, cell.claimAll()), []);
-  assert.match(explain(cell.state, run, 2), /if nobody comes back, it is executed without them/);
+  assert.match(
+    explain(cell.state, run, 2),
+    /if they stay unavailable, this module will run without them/,
+  );
   cell.now += LOST_INPUTS_WAIT_MS;
   assert.deepEqual(names(cell, cell.claimAll()), ['tidy']);
 });

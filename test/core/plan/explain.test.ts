@@ -86,7 +86,7 @@ test('waits for its needs: those that run, then those that could, then the other
   at.cell.result(at.run, 2, at.cell.claim(at.run, 2, session), succeeded());
   at.cell.claim(at.run, 0, session);
   at.cell.now += 200_000;
-  assert.equal(at.why(4), 'waits for a (running on node-x for 3 min), b (ready) and d');
+  assert.equal(at.why(4), 'waiting for a (running on node-x for 3 min), b (ready) and d');
   assert.deepEqual(at.codes(4), ['needs']);
   assert.equal(explain(at.cell.state, at.run, 9), '');
 });
@@ -97,7 +97,7 @@ test('a long list of needs is cut', () => {
     module('all', [0, 1, 2, 3, 4, 5, 6, 7]),
   ]);
   at.cell.open('x');
-  assert.equal(at.why(8), 'waits for m0 (ready), m1 (ready), m2 (ready), m3 (ready) and 4 more');
+  assert.equal(at.why(8), 'waiting for m0 (ready), m1 (ready), m2 (ready), m3 (ready) and 4 more');
 });
 
 test('executing and ended', () => {
@@ -107,11 +107,11 @@ test('executing and ended', () => {
   at.cell.claim(at.run, 0, session);
   at.cell.claim(at.run, 1, session);
   at.cell.now += 14_000;
-  assert.equal(at.why(0), 'runs on node-x for 14 s (attempt 1 of 3)');
-  assert.deepEqual(at.nodes(0), ['node-x executes: executes it for 14 s']);
+  assert.equal(at.why(0), 'running on node-x for 14 s (attempt 1 of 3)');
+  assert.deepEqual(at.nodes(0), ['node-x executes: running the module for 14 s']);
   assert.equal(
     at.why(1, { outlook: [{ session, slots: 4, silentMs: 8_000 }] }),
-    'runs on node-x for 14 s; node-x does not answer (last heard of 8 s ago)',
+    'running on node-x for 14 s; node-x is not responding (last seen 8 s ago)',
   );
   at.cell.result(at.run, 2, at.cell.claim(at.run, 2, session), succeeded());
   assert.deepEqual([at.why(2), at.codes(2), at.nodes(2)], ['succeeded on node-x', ['ended'], []]);
@@ -124,12 +124,12 @@ test('two copies', () => {
   at.cell.now += 180_000;
   at.cell.apply({ type: 'hedgeBatch', claims: [{ run: at.run, module: 0, session: y }] });
   at.cell.now += 9_000;
-  assert.equal(at.why(0), 'runs on node-x for 3 min and, as a second copy, on node-y for 9 s');
+  assert.equal(at.why(0), 'running on node-x for 3 min and, as a second copy, on node-y for 9 s');
   assert.deepEqual(at.nodes(0), [
-    'node-x executes: executes it for 3 min',
-    'node-y executes: executes a second copy for 9 s',
+    'node-x executes: running the module for 3 min',
+    'node-y executes: running a second copy for 9 s',
   ]);
-  assert.equal(at.why(1), 'waits for a (running on node-x for 3 min)');
+  assert.equal(at.why(1), 'waiting for a (running on node-x for 3 min)');
 });
 
 test('a retry, a failed, a skipped and a cancelled module', () => {
@@ -160,9 +160,9 @@ test('a service that is waited for, and one that failed', () => {
   const saying = (message: string): string => at.why(0, { progress: () => ({ message }) });
   assert.equal(
     saying('waiting up to 60 s for service db to be ready'),
-    'runs on node-x for 0 s (attempt 1 of 2); its command has not started: waiting up to 60 s for service db to be ready',
+    'running on node-x for 0 s (attempt 1 of 2); its command has not started: waiting up to 60 s for service db to be ready',
   );
-  assert.equal(saying('service db is ready'), 'runs on node-x for 0 s (attempt 1 of 2)');
+  assert.equal(saying('service db is ready'), 'running on node-x for 0 s (attempt 1 of 2)');
   at.cell.result(at.run, 0, fence, {
     ...failed(),
     tail: 'no\nservice db ended before it was ready\n',
@@ -185,12 +185,15 @@ test('within its grace after its timeout', () => {
   const at = new Case([{ ...module('a', [], { action, timeoutMs: 10_000 }), graceMs: 30_000 }]);
   at.cell.claim(at.run, 0, at.cell.open('x'));
   const after = (ms: number): string => at.why(0, { now: at.cell.now + ms });
-  assert.equal(after(9_000), 'runs on node-x for 9 s');
+  assert.equal(after(9_000), 'running on node-x for 9 s');
   assert.equal(
     after(14_000),
-    'runs on node-x for 14 s; was told to stop 4 s ago, after its timeout of 10 s: it is killed in 26 s, when its `grace` of 30 s is over',
+    'running on node-x for 14 s; exceeded its timeout of 10 s and was signalled to stop 4 s ago; it will be killed in 26 s, when its `grace` period of 30 s ends',
   );
-  assert.match(after(41_000), /timeout of 10 s: its `grace` of 30 s is over$/);
+  assert.match(
+    after(41_000),
+    /timeout of 10 s and was signalled to stop 31 s ago; its `grace` period of 30 s has ended$/,
+  );
 });
 
 test('within its grace after a cancel, and who waits for its cpu', () => {
@@ -202,11 +205,11 @@ test('within its grace after a cancel, and who waits for its cpu', () => {
   const outlook = at.outlook(new Map([[session, { running, slots: 0 }]]));
   assert.equal(
     at.why(0, { outlook }),
-    'the run was cancelled; was told to stop 3 s ago, and has not ended on node-x yet: it is killed when its `grace` is over',
+    'the run was cancelled; was signalled to stop 3 s ago and is still running on node-x; it will be killed when its `grace` period ends',
   );
   assert.equal(at.why(0, { outlook: at.outlook() }), 'the run was cancelled');
   assert.deepEqual(at.nodes(0, { outlook }, at.submit([module('b')])), [
-    'node-x closed: offers no slots now: cpu is taken by 1 cancelled module within `grace`',
+    'node-x closed: offers no slots right now: cpu is held by 1 cancelled module during the `grace` period',
   ]);
 });
 
@@ -227,13 +230,13 @@ test('an `if` that is to come, what `retry` goes by, a cache that is fetched', (
   at.cell.result(at.run, 0, at.cell.claim(at.run, 0, session), failed());
   assert.equal(
     at.why(0),
-    'next attempt in 1 s (attempt 2 of 2, after exit code 1, which `only` allows)',
+    'next attempt in 1 s (attempt 2 of 2, after exit code 1, which is listed in `retry.only`)',
   );
-  assert.equal(at.why(1), 'waits for a (ready); then its `if` decides: always()');
+  assert.equal(at.why(1), 'waiting for a (ready); will then run if: always()');
   const fetching = new Set([at.cell.claim(at.run, 2, session)]);
   assert.match(
     at.why(2, { outlook: at.outlook(new Map([[session, { fetching }]])) }),
-    /what its `cache` keys find are being fetched on node-x/,
+    /fetching inputs and caches on node-x/,
   );
 });
 
@@ -250,10 +253,10 @@ test('the queue is paused, the run is paused, or both', () => {
   );
   assert.equal(
     at.why(1),
-    'waits for a (ready); the queue has been paused for 3 min (maintenance); the run has been paused for 3 min',
+    'waiting for a (ready); the queue has been paused for 3 min (maintenance); the run has been paused for 3 min',
   );
   assert.deepEqual(at.codes(0), ['queue-paused', 'run-paused']);
-  assert.deepEqual(at.nodes(0), ['node-x room: has room (4 of 4 cpu free)']);
+  assert.deepEqual(at.nodes(0), ['node-x room: has capacity (4 of 4 cpu free)']);
   at.cell.apply({ type: 'queuePause', on: false, reason: '' });
   assert.equal(at.why(0), 'the run has been paused for 3 min');
 });
@@ -278,7 +281,7 @@ test('a mutex: who holds it, where and for how long', () => {
   const other = at.submit([module('d', [], mutex('nas'))]);
   assert.equal(
     at.why(0, {}, other),
-    `mutex nas is held by run ${shortId}/a on node-x, until it has stopped there`,
+    `mutex nas is held by run ${shortId}/a (still stopping on node-x)`,
   );
 });
 
@@ -299,9 +302,9 @@ test('the run is at its max-parallel', () => {
   const at = new Case([module('a'), module('b'), module('c')], { parallelMax: 2 });
   const session = at.cell.open('x');
   at.cell.claim(at.run, 0, session);
-  assert.equal(at.why(2), 'about to be claimed');
+  assert.equal(at.why(2), 'about to be scheduled');
   at.cell.claim(at.run, 1, session);
-  assert.equal(at.why(2), 'the run is at its max-parallel of 2');
+  assert.equal(at.why(2), 'the run has reached its max-parallel limit of 2');
 });
 
 test('a barrier: which wave, and what is left of the one before', () => {
@@ -310,10 +313,13 @@ test('a barrier: which wave, and what is left of the one before', () => {
   });
   const session = at.cell.open('x');
   at.cell.result(at.run, 0, at.cell.claim(at.run, 0, session), succeeded());
-  assert.equal(at.why(2), 'is in wave 2 of 3; wave 1 has 1 module left (barrier)');
-  assert.equal(at.why(3), 'waits for c; is in wave 3 of 3; wave 1 has 1 module left (barrier)');
+  assert.equal(at.why(2), 'waiting at the barrier for wave 2 of 3; wave 1 has 1 module left');
+  assert.equal(
+    at.why(3),
+    'waiting for c; waiting at the barrier for wave 3 of 3; wave 1 has 1 module left',
+  );
   at.cell.result(at.run, 1, at.cell.claim(at.run, 1, session), succeeded());
-  assert.equal(at.why(2), 'about to be claimed');
+  assert.equal(at.why(2), 'about to be scheduled');
 });
 
 test('no node fits: what nobody has, and the node that lacks least', () => {
@@ -325,16 +331,22 @@ test('no node fits: what nobody has, and the node that lacks least', () => {
   at.cell.open('x');
   assert.equal(
     at.why(0),
-    'needs label gpu and tool ffmpeg >=6: no node has them (nearest: node-x lacks label gpu and tool ffmpeg >=6)',
+    'requires label gpu and tool ffmpeg >=6, which no node has (closest match: node-x lacks label gpu and tool ffmpeg >=6)',
   );
   at.cell.open('b', { capabilities: { tools: { ffmpeg: '7.0' } } });
-  assert.equal(at.why(0), 'needs label gpu: no node has it (nearest: node-b lacks label gpu)');
+  assert.equal(
+    at.why(0),
+    'requires label gpu, which no node has (closest match: node-b lacks label gpu)',
+  );
   assert.equal(
     at.why(1),
-    'waits for a (ready); needs label gpu: no node has it (nearest: node-b lacks label gpu)',
+    'waiting for a (ready); requires label gpu, which no node has (closest match: node-b lacks label gpu)',
   );
   at.cell.open('c', { capabilities: { labels: { gpu: '' }, tools: { ffmpeg: '5.1' } } });
-  assert.equal(at.why(0), 'no node has all that it needs (nearest: node-b lacks label gpu)');
+  assert.equal(
+    at.why(0),
+    'no node meets all of its requirements (closest match: node-b lacks label gpu)',
+  );
   assert.deepEqual(at.nodes(0), [
     'node-b unfit: lacks label gpu',
     'node-c unfit: lacks tool ffmpeg >=6 (has 5.1)',
@@ -351,17 +363,17 @@ test('too big for every node', () => {
   at.cell.open('x', { capabilities: { memory: 2 ** 31 } });
   assert.equal(
     at.why(0),
-    'needs 16 cpu slots: no node has it (nearest: node-x lacks 16 cpu slots (has 4))',
+    'requires 16 cpu slots, which no node has (closest match: node-x lacks 16 cpu slots (has 4))',
   );
   assert.equal(
     at.why(1),
-    'needs 3 GiB of memory: no node has it (nearest: node-x lacks 3 GiB of memory (has 2 GiB))',
+    'requires 3 GiB of memory, which no node has (closest match: node-x lacks 3 GiB of memory (has 2 GiB))',
   );
   at.cell.apply({ type: 'nodeDrain', node: nodeId('x'), on: true });
   at.cell.open('keeper', { capabilities: { slots: 0 } });
   assert.deepEqual(at.nodes(2), [
-    'node-keeper unfit: executes nothing: it has no cpu slots',
-    'node-x drained: drained: it gets no modules',
+    'node-keeper unfit: has no cpu slots, so it does not run modules',
+    'node-x drained: drained, so it accepts no new modules',
   ]);
 });
 
@@ -373,7 +385,7 @@ test('full, by cpu and by memory; others go first', () => {
     module('gpu', [], { requires: { cpu: 2, labels: ['gpu'] } }),
   ]);
   const x = at.cell.open('x', { capabilities: { memory: 8_192 } });
-  assert.equal(at.why(1), 'about to be claimed');
+  assert.equal(at.why(1), 'about to be scheduled');
   at.cell.claim(at.run, 0, x);
   assert.equal(at.why(1), 'the only node, node-x, is full');
   assert.deepEqual(at.nodes(1), ['node-x full: full (3 of 4 cpu in use; needs 2)']);
@@ -382,7 +394,7 @@ test('full, by cpu and by memory; others go first', () => {
   ]);
   const y = at.cell.open('y', { capabilities: { labels: { gpu: '' }, slots: 2 } });
   at.cell.claim(at.run, 1, y);
-  assert.equal(at.why(3), 'the only node for it, node-y, is full');
+  assert.equal(at.why(3), 'the only matching node, node-y, is full');
   const urgent = at.submit(
     [module('u', [], { requires: { cpu: 2 } }), module('v', [], policy({ priority: 2 }))],
     { priority: 9 },
@@ -390,20 +402,20 @@ test('full, by cpu and by memory; others go first', () => {
   assert.equal(at.why(0, {}, urgent), 'all 2 nodes are full');
   assert.equal(
     at.why(3),
-    'the only node for it, node-y, is full, and 1 module of higher priority goes first',
+    'the only matching node, node-y, is full, and 1 module with higher priority will be scheduled first',
   );
   // Of the modules of higher priority none fits into the slot that is left on node-x.
   assert.deepEqual(at.nodes(1, {}, urgent), [
-    'node-x room: has room (1 of 4 cpu free)',
+    'node-x room: has capacity (1 of 4 cpu free)',
     'node-y full: full (2 of 2 cpu in use; needs 1)',
   ]);
   at.submit([module('w'), module('held', [], mutex('nas')), module('later', [], mutex('nas'))]);
   assert.deepEqual(
     at.nodes(1, {}, urgent)[0],
-    'node-x behind: has room, behind 3 modules of higher priority',
+    'node-x behind: has capacity, but 3 modules with higher priority will be scheduled first',
   );
   at.cell.apply({ type: 'queuePause', on: true, reason: '' });
-  assert.deepEqual(at.nodes(1, {}, urgent)[0], 'node-x room: has room (1 of 4 cpu free)');
+  assert.deepEqual(at.nodes(1, {}, urgent)[0], 'node-x room: has capacity (1 of 4 cpu free)');
 });
 
 test('a module that is kept anyway says nothing of nodes that are only full', () => {
@@ -419,19 +431,19 @@ test('drained, silent, starting or stopping', () => {
   const silent = (...ids: SessionId[]): { outlook: NodeOutlook[] } => ({
     outlook: at.outlook(new Map(ids.map((id) => [id, { silentMs: 7_000 }]))),
   });
-  assert.equal(at.why(0, silent(x)), 'about to be claimed');
-  assert.equal(at.why(0, silent(x, y)), 'all 2 nodes do not answer');
+  assert.equal(at.why(0, silent(x)), 'about to be scheduled');
+  assert.equal(at.why(0, silent(x, y)), 'all 2 nodes are not responding');
   assert.deepEqual(at.nodes(0, silent(x)), [
-    'node-x silent: does not answer (last heard of 7 s ago)',
-    'node-y room: has room (4 of 4 cpu free)',
+    'node-x silent: not responding (last seen 7 s ago)',
+    'node-y room: has capacity (4 of 4 cpu free)',
   ]);
-  assert.equal(at.why(0, { outlook: [] }), 'all 2 nodes offer no slots now');
+  assert.equal(at.why(0, { outlook: [] }), 'all 2 nodes offer no slots right now');
   assert.deepEqual(at.nodes(0, { outlook: at.outlook(new Map([[y, { slots: 0 }]])) }), [
-    'node-x room: has room (4 of 4 cpu free)',
-    'node-y closed: offers no slots now: it starts or stops',
+    'node-x room: has capacity (4 of 4 cpu free)',
+    'node-y closed: offers no slots right now: the node is starting or stopping',
   ]);
   at.cell.apply({ type: 'nodeDrain', node: nodeId('x'), on: true });
-  assert.equal(at.why(0, silent(y)), 'the only node for it, node-y, does not answer');
+  assert.equal(at.why(0, silent(y)), 'the only matching node, node-y, is not responding');
   at.cell.apply({ type: 'nodeDrain', node: nodeId('y'), on: true });
   assert.deepEqual([at.why(0), at.codes(0)], ['all 2 nodes are drained', ['drained']]);
 });
@@ -513,28 +525,33 @@ test('files: fetched, copied, lost, made again', () => {
   });
   assert.equal(
     at.why(0, told({ fetching: new Set([fence]) })),
-    'its inputs are being fetched on node-x for 0 s',
+    'fetching inputs on node-x for 0 s',
   );
   assert.match(
     at.why(0, told({ awaitingCopies: new Set([fence]) })),
-    /^has ended on node-x; its result counts when another node has a copy of its files$/,
+    /^finished on node-x; waiting for its artifacts to be replicated to another node$/,
   );
   cell.apply({ type: 'committing', session: x, fences: [fence] });
-  assert.match(at.why(0), /^has ended on node-x/, 'the log knows, too');
-  assert.deepEqual(at.nodes(0), ['node-x executes: has executed it; its files are being copied']);
-  assert.equal(at.why(1), 'waits for split (its files are being copied)');
+  assert.match(at.why(0), /^finished on node-x/, 'the log knows, too');
+  assert.deepEqual(at.nodes(0), [
+    'node-x executes: finished the module; its artifacts are being replicated',
+  ]);
+  assert.equal(at.why(1), 'waiting for split (its artifacts are being replicated)');
   cell.result(run, 0, fence, { ...succeeded(), files: { o: file } }, { holders: [nodeId('x')] });
   const taker = cell.claim(run, 1, y);
   cell.result(run, 1, taker, failed('INPUT_MISSING'));
-  assert.match(at.why(1), /^an input was not found on any node, looked for again in 2 s/);
+  assert.match(at.why(1), /^an input was not found on any node; retrying in 2 s/);
   cell.apply({ type: 'sessionExpire', session: x, reason: 'silent' });
   assert.match(
     at.why(1),
-    /needs files of split, and node-x, which has them, is not there; if nobody comes back, split runs again/,
+    /needs the artifacts of split, which are stored on node-x \(offline\); if they stay unavailable, split will run again/,
   );
   cell.apply({ type: 'invalidate', items: [{ run, module: 0, generation: 1 }] });
-  assert.match(at.why(0), /runs again, for the 2nd time, since all copies of its files were lost/);
-  assert.match(at.why(1), /^waits for split \(ready\)/);
+  assert.match(
+    at.why(0),
+    /has to run for the 2nd time because all copies of its artifacts were lost/,
+  );
+  assert.match(at.why(1), /^waiting for split \(ready\)/);
 });
 
 test('a command that is to be typed holds whatever a machine is called', () => {
@@ -548,7 +565,10 @@ test('a command that is to be typed holds whatever a machine is called', () => {
     yields: false,
     level: 3,
   });
-  assert.match(test.why(0), /if it is off: skein node vouch node-a$/);
+  assert.match(test.why(0), /if that node is off, confirm it with: skein node vouch node-a$/);
   cell.state.nodeNames.set(nodeId('a'), "anna's pc");
-  assert.match(test.why(0), /if it is off: skein node vouch 'anna'\\''s pc'$/);
+  assert.match(
+    test.why(0),
+    /if that node is off, confirm it with: skein node vouch 'anna'\\''s pc'$/,
+  );
 });

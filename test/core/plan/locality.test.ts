@@ -279,9 +279,9 @@ test('the explanation says what would have to be fetched', () => {
   assert.deepEqual(
     nodes.map(({ node, text }) => [node, text.split('; ')[1]]),
     [
-      ['node-a', '50 MiB of its 50 MiB of input files are elsewhere'],
-      ['node-b', '50 MiB of its 50 MiB of input files are elsewhere'],
-      ['node-c', 'has all of its input files'],
+      ['node-a', 'would have to fetch 50 MiB of 50 MiB of input files'],
+      ['node-b', 'would have to fetch 50 MiB of 50 MiB of input files'],
+      ['node-c', 'already has all input files'],
     ],
   );
   assert.equal(placement, null, 'only who leads knows');
@@ -320,7 +320,7 @@ test('the explanation has the figures of each node, and says why one was chosen'
   const whyChosen = {
     node: 'node-c',
     nodeId: 'c',
-    why: 'it is done first there: 7.0 s in all, next is node-a with 7.5 s',
+    why: 'the module finishes soonest there: 7.0 s in total; next best is node-a with 7.5 s',
     waits: false,
     waitedMs: 0,
     inputBytes: 50 * MIB,
@@ -329,7 +329,7 @@ test('the explanation has the figures of each node, and says why one was chosen'
   assert.deepEqual(explained(cell, run, 1).placement, whyChosen);
   assert.match(
     explained(cell, run, 2).placement!.why,
-    /^the node with room that is loaded least: it takes no files$/,
+    /^it is the least loaded node with free capacity, and the module has no input files$/,
   );
   cell.claimAll();
   cell.now += 3_000;
@@ -351,11 +351,11 @@ test('the explanation says that it waits for a holder, and for how long', () => 
   );
   assert.equal(
     summary,
-    'waits for node-c, which has all of its inputs and has room in about 0.6 s: elsewhere they would have to come first (for 10 min at most)',
+    'waiting up to 10 min for node-c, which already has all inputs and should be free in about 0.6 s; another node would have to fetch them first',
   );
   assert.equal(
     placement!.why,
-    'it is done first there: 0.6 s of waiting, and it has all of the inputs, next is node-b with 60 s',
+    'the module finishes soonest there: 0.6 s of waiting and no inputs to fetch; next best is node-b with 60 s',
   );
   assert.deepEqual([placement!.waits, placement!.waitedMs], [true, 400]);
   cell.now += HOLDER_WAIT_MS_MAX;

@@ -162,9 +162,9 @@ test('in sentences', () => {
   };
   const lead = { leads: true, successors: ['branta', 'chen'], lossesTolerated: 0 };
   assert.deepEqual(lossText('anser', lead, quiet), [
-    'branta and chen can lead: one of them does within moments.',
+    'One of branta and chen becomes the leader within moments.',
     'No work is lost.',
-    'After that no further machine that votes may be lost.',
+    'After that, the cluster cannot tolerate another voter failure.',
   ]);
   assert.deepEqual(
     lossText(
@@ -180,17 +180,17 @@ test('in sentences', () => {
       },
     ),
     [
-      'The leader stays.',
-      '40 modules begin again on other machines.',
-      'a/pay is effectful and waits until it has certainly stopped on anser.',
-      'a/x and a/y are done and run again, since only anser has the files (3 GiB).',
-      'b/pay is done and not repeated, since effectful, and only anser has the files: its run fails.',
-      'a/scan waits, since only anser has what it requires.',
-      'What c/z of finished runs left is lost: only anser has it (3 GiB).',
-      'After that one more machine may be lost.',
+      'The leader does not change.',
+      '40 modules restart on other nodes.',
+      'a/pay is effectful and waits until it is known to have stopped on anser.',
+      'a/x and a/y already finished but must run again, because only anser has their artifacts (3 GiB).',
+      'b/pay is effectful and cannot run again, and only anser has its artifacts, so its run fails.',
+      'a/scan waits, because only anser meets its requirements.',
+      'The artifacts of c/z from finished runs are lost, because only anser has them (3 GiB).',
+      'After that, one more node can fail.',
     ],
   );
   assert.deepEqual(lossText('anser', { ...lead, successors: [] }, quiet), [
-    'Nobody leads until anser is back: what runs elsewhere goes on, and nothing new begins.',
+    'The cluster has no leader until anser returns: modules on other nodes keep running, but no new ones start.',
   ]);
 });

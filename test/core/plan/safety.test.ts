@@ -11,26 +11,26 @@ function said(seats: Partial<Seats>): string {
 }
 
 test('one machine, and two', () => {
-  assert.match(said({}), /^one machine: when it is lost, all waits .* \| start Skein on a second/);
+  assert.match(said({}), /^single node: if it fails, all work waits .* \| add a second node/);
   const two = { machines: 2, standbys: 1 };
   for (const oneCopy of [false, undefined])
-    assert.match(said({ ...two, oneCopy }), /^either one may be lost: the other one goes on/);
+    assert.match(said({ ...two, oneCopy }), /^either node can fail: the other continues alone/);
   assert.match(said({ ...two, oneCopy: true }), /still copying the log/);
-  assert.match(said(two), /\| with a third small node \(`--slots 0`, .* all goes on at once/);
+  assert.match(said(two), /\| add a third node for immediate failover.* \(`--slots 0` /);
   assert.match(said({ machines: 2 }), /--no-vote/);
 });
 
 test('three, five, and some of them gone', () => {
-  assert.equal(said({ voters: 3 }), 'any one may be lost | with five machines any two may be lost');
-  assert.equal(said({ voters: 5, standbys: 2 }), 'any two may be lost | ');
-  assert.match(said({ voters: 3, alive: 2 }), /^1 of 3 machines that vote is gone: no other one/);
-  assert.match(said({ voters: 5, alive: 4 }), /^1 of 5 machines that vote is gone: one more/);
-  assert.match(said({ voters: 5, alive: 3 }), /^2 of 5 machines that vote are gone: no other/);
+  assert.equal(said({ voters: 3 }), 'any one node can fail | with five nodes, any two can fail');
+  assert.equal(said({ voters: 5, standbys: 2 }), 'any two nodes can fail | ');
+  assert.match(said({ voters: 3, alive: 2 }), /^1 of 3 voters is offline: no other voter/);
+  assert.match(said({ voters: 5, alive: 4 }), /^1 of 5 voters is offline: only one more/);
+  assert.match(said({ voters: 5, alive: 3 }), /^2 of 5 voters are offline: no other/);
 });
 
 test('who hears no majority, or nothing of the voters, promises nothing', () => {
-  assert.match(said({ voters: 5, quorum: false }), /^this node hears no majority.* \| $/);
-  assert.match(said({ voters: 0 }), /^this node keeps no log/);
+  assert.match(said({ voters: 5, quorum: false }), /^this node cannot reach a quorum.* \| $/);
+  assert.match(said({ voters: 0 }), /^this node does not store the log/);
 });
 
 test('no loss is called harmless while files have only one copy, or may have', () => {
@@ -48,10 +48,10 @@ test('no loss is called harmless while files have only one copy, or may have', (
     [5, 4],
     [5, 5],
   ] as const) {
-    assert.match(advice(voters, alive, safe), /may be lost/);
+    assert.match(advice(voters, alive, safe), /can fail/);
     assert.match(advice(voters, alive, single), /lose data: 1 file \(2 KiB\) has only one copy$/);
     assert.match(advice(voters, alive, { ...safe, checking: true }), /could lose data/);
   }
-  assert.match(advice(3, 2, single), /no other one may be lost.*only one copy$/);
-  assert.match(advice(5, 5, safe), /artifacts and logs survive one loss at a time/);
+  assert.match(advice(3, 2, single), /no other voter can fail.*only one copy$/);
+  assert.match(advice(5, 5, safe), /artifacts and logs survive one failure at a time/);
 });

@@ -56,12 +56,12 @@ test('each attempt goes to a node on which it has not failed, then to that on wh
   assert.deepEqual(seen, ['a', 'b', 'c', 'a']);
   assert.match(
     flock.explained().nodes.map(({ text }) => text)[0]!,
-    /^has room \(4 of 4 cpu free\); it did not succeed there 2 times$/,
+    /^has capacity \(4 of 4 cpu free\); the module failed or was lost there 2 times$/,
   );
   assert.equal(flock.goes(), 'b');
   assert.equal(
     flock.explained().summary,
-    'runs on node-b for 0 s (attempt 5 of 5); did not succeed on node-a, node-b and node-c',
+    'running on node-b for 0 s (attempt 5 of 5); previously failed or was lost on node-a, node-b and node-c',
   );
 });
 
@@ -97,7 +97,7 @@ test('it waits for another node that has room soon, for so long at most, and oth
   assert.ok(flock.planner.nextWakeAt(flock.now) < Infinity);
   assert.equal(
     flock.explained().summary,
-    'waits for node-b, which has room in about 1.9 s: on those that have room it has failed (for 10 s at most)',
+    'waiting up to 10 s for node-b, which should be free in about 1.9 s, because the module has failed on every node that is free now',
   );
   const little = flock.submit([module('little')]);
   assert.equal(flock.goes(), '');

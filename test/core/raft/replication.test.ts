@@ -143,12 +143,12 @@ test('proposals are refused when too large, when empty, and when too much is unc
   const cell = led();
   const reason = (effects: readonly RaftEffect[]): string =>
     ofType(effects, 'refused')[0]?.reason ?? 'accepted';
-  assert.match(reason(proposeBytes(cell, 1, ENTRY_BYTES_MAX + 1)), /over/);
+  assert.match(reason(proposeBytes(cell, 1, ENTRY_BYTES_MAX + 1)), /exceeds/);
   assert.match(reason(proposeBytes(cell, 0, 0)), /nothing/);
   assert.match(reason(cell.propose('B', 'x')), /not leader/);
   for (let i = 0; i * ENTRY_BYTES_MAX < UNCOMMITTED_BYTES_MAX; i += 1)
     assert.equal(reason(proposeBytes(cell, 1, ENTRY_BYTES_MAX)), 'accepted');
-  assert.match(reason(proposeBytes(cell, 1, 1)), /not committed/);
+  assert.match(reason(proposeBytes(cell, 1, 1)), /uncommitted/);
   cell.settle();
   assert.equal(reason(proposeBytes(cell, 1, 1)), 'accepted');
 });

@@ -151,7 +151,7 @@ export class Explainer {
       kept.push(...holderReason(this.#placements.of(module)!));
     if (!isHeld && kept.length === 0)
       kept.push(...avoidedReason(this.#placements?.avoided(module) ?? []));
-    if (!isHeld && kept.length === 0) kept.push({ code: 'soon', text: 'about to be claimed' });
+    if (!isHeld && kept.length === 0) kept.push({ code: 'soon', text: 'about to be scheduled' });
     return [...kept, ...files];
   }
 
@@ -176,8 +176,8 @@ export class Explainer {
     const executions = module.hedge === null ? [module] : [module, module.hedge];
     return executions.flatMap(({ fence, nodeId, startedAt }, second): NodeAnswer[] => {
       const text = this.#state.awaitingCopies.has(fence)
-        ? 'has executed it; its files are being copied'
-        : `executes ${second === 0 ? 'it' : 'a second copy'} for ${span(this.#now - startedAt)}`;
+        ? 'finished the module; its artifacts are being replicated'
+        : `running ${second === 0 ? 'the module' : 'a second copy'} for ${span(this.#now - startedAt)}`;
       return nodeId === ''
         ? []
         : [{ node: nodeName(this.#state, nodeId), nodeId, verdict: 'executes', text }];
@@ -240,16 +240,16 @@ export class Explainer {
     const { attempts } = specOf(module).retry;
     const which = attempt > 1 || attempts > 1 ? ` (attempt ${attempt} of ${attempts})` : '';
     const tried = Array.from(triedNodes(module).keys(), (node) => nodeName(this.#state, node));
-    const before = tried.length === 0 ? '' : `; did not succeed on ${listed(tried)}`;
+    const before = tried.length === 0 ? '' : `; previously failed or was lost on ${listed(tried)}`;
     const silentMs = this.#outlook?.get(session)?.silentMs ?? 0;
     const silent =
       silentMs > 0
-        ? `; ${nodeName(this.#state, nodeId)} does not answer (last heard of ${span(silentMs)} ago)`
+        ? `; ${nodeName(this.#state, nodeId)} is not responding (last seen ${span(silentMs)} ago)`
         : '';
     const { awaitingCopies, fetching } = this.#outlook?.get(session) ?? {};
     if (awaitingCopies?.has(fence) === true || this.#state.awaitingCopies.has(fence))
-      return `has ended on ${nodeName(this.#state, nodeId)}; its result counts when another node has a copy of its files`;
-    const does = fetching?.has(fence) === true ? fetchedText(specOf(module)) : 'runs';
+      return `finished on ${nodeName(this.#state, nodeId)}; waiting for its artifacts to be replicated to another node`;
+    const does = fetching?.has(fence) === true ? fetchedText(specOf(module)) : 'running';
     const beside =
       hedge === null ? '' : ` and, as a second copy, ${onNode(this.#state, hedge, this.#now)}`;
     const more = [
@@ -275,7 +275,7 @@ export class Explainer {
       how,
       phase === 'failed' ? failureText(module) : '',
       this.isStopping(module) ? stoppingText(this.#state, module, spec, this.#now) : '',
-      isExcused ? 'the run does not fail for it: `continue-on-error`' : '',
+      isExcused ? 'this does not fail the run (`continue-on-error`)' : '',
       how === note ? '' : note,
       memory,
     ]
@@ -286,9 +286,7 @@ export class Explainer {
 
 /** A cache is looked for, and fetched, as the last of the inputs. */
 function fetchedText({ caches }: ModuleSpec): string {
-  return caches === undefined
-    ? 'its inputs are being fetched'
-    : 'its inputs and what its `cache` keys find are being fetched';
+  return caches === undefined ? 'fetching inputs' : 'fetching inputs and caches';
 }
 
 /** Beside the code: `retry` goes by exit codes, too. */
@@ -323,7 +321,9 @@ export function explain(
 
 function failedText(module: ModuleRecord, node: NodeId): string {
   const times = triedNodes(module).get(node) ?? 0;
-  return times === 0 ? '' : `; it did not succeed there${times === 1 ? '' : ` ${times} times`}`;
+  return times === 0
+    ? ''
+    : `; the module failed or was lost there${times === 1 ? '' : ` ${times} times`}`;
 }
 
 /** What would have to come to the node before the module can begin, where that decides. */
@@ -331,6 +331,6 @@ function fetchText(places: InputPlaces | undefined, node: NodeId): string {
   if (places === undefined || places.totalBytes < FETCHED_BYTES_MIN) return '';
   const bytes = missingBytes(places, node);
   return bytes === 0
-    ? '; has all of its input files'
-    : `; ${sizeText(bytes)} of its ${sizeText(places.totalBytes)} of input files are elsewhere`;
+    ? '; already has all input files'
+    : `; would have to fetch ${sizeText(bytes)} of ${sizeText(places.totalBytes)} of input files`;
 }

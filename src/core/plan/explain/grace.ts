@@ -17,7 +17,7 @@ export function overdueText(module: ModuleRecord, now: number): string {
   const overMs = now - module.startedAt - spec.timeoutMs;
   return spec.timeoutMs === 0 || overMs < 0
     ? ''
-    : `was told to stop ${span(overMs)} ago, after its timeout of ${span(spec.timeoutMs)}${killText(spec, overMs)}`;
+    : `exceeded its timeout of ${span(spec.timeoutMs)} and was signalled to stop ${span(overMs)} ago${killText(spec, overMs)}`;
 }
 
 /** It is cancelled, and its node still has it. Without a leader that is known of those that hold a limit or a group. */
@@ -40,16 +40,16 @@ export function stoppingText(
 ): string {
   const agoMs = now - finishedAt;
   const kill =
-    spec === undefined ? ': it is killed when its `grace` is over' : killText(spec, agoMs);
-  return `was told to stop ${span(agoMs)} ago, and has not ended on ${nodeName(state, nodeId)} yet${kill}`;
+    spec === undefined ? '; it will be killed when its `grace` period ends' : killText(spec, agoMs);
+  return `was signalled to stop ${span(agoMs)} ago and is still running on ${nodeName(state, nodeId)}${kill}`;
 }
 
 function killText(spec: ModuleSpec, agoMs: number): string {
   // A function in the process of a node cannot be killed.
   if (!kindOf(spec.action).killable) return '';
   const graceMs = graceMsOf(spec);
-  const grace = `its \`grace\` of ${span(graceMs)} is over`;
+  const grace = `its \`grace\` period of ${span(graceMs)}`;
   return agoMs < graceMs
-    ? `: it is killed in ${span(graceMs - agoMs + 999)}, when ${grace}`
-    : `: ${grace}`;
+    ? `; it will be killed in ${span(graceMs - agoMs + 999)}, when ${grace} ends`
+    : `; ${grace} has ended`;
 }

@@ -43,37 +43,37 @@ export function lossText(node: string, lead: LeadLoss, work: WorkLoss, second = 
   const nobody = lead.successors.length === 0;
   const lines = [
     nobody && second !== ''
-      ? `${second} goes on alone after 15 s.`
+      ? `${second} takes over after 15 s and continues alone.`
       : nobody
-        ? `Nobody leads until ${node} is back: what runs elsewhere goes on, and nothing new begins.`
+        ? `The cluster has no leader until ${node} returns: modules on other nodes keep running, but no new ones start.`
         : lead.leads
-          ? `${listed(lead.successors)} ${lead.successors.length === 1 ? 'leads' : 'can lead: one of them does'} within moments.`
-          : 'The leader stays.',
-    said(restarted, (what, one) => `${what} ${one ? 'begins' : 'begin'} again on other machines`),
+          ? `${lead.successors.length === 1 ? '' : 'One of '}${listed(lead.successors)} becomes the leader within moments.`
+          : 'The leader does not change.',
+    said(restarted, (what, one) => `${what} ${one ? 'restarts' : 'restart'} on other nodes`),
     said(
       effectful,
       (what, one) =>
-        `${what} ${one ? 'is' : 'are'} effectful and ${one ? 'waits' : 'wait'} until ${one ? 'it has' : 'they have'} certainly stopped on ${node}`,
+        `${what} ${one ? 'is' : 'are'} effectful and ${one ? 'waits' : 'wait'} until ${one ? 'it is' : 'they are'} known to have stopped on ${node}`,
     ),
     said(
       remade,
       (what, one, size) =>
-        `${what} ${one ? 'is' : 'are'} done and ${one ? 'runs' : 'run'} again, since only ${node} has the files (${size})`,
+        `${what} already finished but must run again, because only ${node} has ${one ? 'its' : 'their'} artifacts (${size})`,
     ),
     said(
       failing,
       (what, one) =>
-        `${what} ${one ? 'is' : 'are'} done and not repeated, since effectful, and only ${node} has the files: ${one ? 'its run fails' : 'their runs fail'}`,
+        `${what} ${one ? 'is' : 'are'} effectful and cannot run again, and only ${node} has ${one ? 'its artifacts, so its run fails' : 'their artifacts, so their runs fail'}`,
     ),
     said(
       stranded,
       (what, one) =>
-        `${what} ${one ? 'waits' : 'wait'}, since only ${node} has what ${one ? 'it requires' : 'they require'}`,
+        `${what} ${one ? 'waits' : 'wait'}, because only ${node} meets ${one ? 'its' : 'their'} requirements`,
     ),
     said(
       gone,
       (what, _one, size) =>
-        `What ${what} of finished runs left is lost: only ${node} has it (${size})`,
+        `The artifacts of ${what} from finished runs are lost, because only ${node} has them (${size})`,
     ),
   ].filter((line) => line !== '');
   if (lines.length === 1 && !nobody) lines.push('No work is lost.');
@@ -83,8 +83,8 @@ export function lossText(node: string, lead: LeadLoss, work: WorkLoss, second = 
 
 function afterwards({ lossesTolerated }: LeadLoss): string {
   return lossesTolerated === 0
-    ? 'After that no further machine that votes may be lost.'
-    : `After that ${lossesTolerated === 1 ? 'one more machine' : `${lossesTolerated} more machines`} may be lost.`;
+    ? 'After that, the cluster cannot tolerate another voter failure.'
+    : `After that, ${lossesTolerated === 1 ? 'one more node' : `${lossesTolerated} more nodes`} can fail.`;
 }
 
 function said(

@@ -97,21 +97,21 @@ function verdictOf(
 ): Pick<NodeAnswer, 'verdict' | 'text'> & { readonly ahead?: number } {
   const { capabilities, milliCpuUsed, memoryUsed } = session;
   if (capabilities.slots === 0)
-    return { verdict: 'unfit', text: 'executes nothing: it has no cpu slots' };
+    return { verdict: 'unfit', text: 'has no cpu slots, so it does not run modules' };
   if (lacks.length > 0) return { verdict: 'unfit', text: `lacks ${listed(lacks)}` };
   if (state.drained.has(session.nodeId))
-    return { verdict: 'drained', text: 'drained: it gets no modules' };
+    return { verdict: 'drained', text: 'drained, so it accepts no new modules' };
   if (soft.silentMs > 0)
     return {
       verdict: 'silent',
-      text: `does not answer (last heard of ${span(soft.silentMs)} ago)`,
+      text: `not responding (last seen ${span(soft.silentMs)} ago)`,
     };
   const stopping = soft.slots < capabilities.slots ? stoppingCount(state, soft) : 0;
-  const taken = `cpu is taken by ${counted(stopping, 'cancelled module')} within \`grace\``;
+  const taken = `cpu is held by ${counted(stopping, 'cancelled module')} during the \`grace\` period`;
   if (!(soft.slots > 0))
     return {
       verdict: 'closed',
-      text: `offers no slots now: ${stopping > 0 ? taken : 'it starts or stops'}`,
+      text: `offers no slots right now: ${stopping > 0 ? taken : 'the node is starting or stopping'}`,
     };
   const total = Math.min(totalMilliCpu(capabilities), Math.round(soft.slots * MILLI));
   const waiting = (): number => competition.ahead(priority, session);
@@ -119,7 +119,7 @@ function verdictOf(
     return {
       verdict: 'full',
       ahead: waiting(),
-      text: `full (${milliCpuUsed / MILLI} of ${total / MILLI} cpu in use; needs ${requirement.milliCpu / MILLI})${stopping > 0 ? `; more ${taken}` : ''}`,
+      text: `full (${milliCpuUsed / MILLI} of ${total / MILLI} cpu in use; needs ${requirement.milliCpu / MILLI})${stopping > 0 ? `; additional ${taken}` : ''}`,
     };
   if (requirement.memory > 0 && memoryUsed + requirement.memory > capabilities.memory) {
     return {
@@ -136,11 +136,11 @@ function verdictOf(
     return {
       verdict: 'behind',
       ahead,
-      text: `has room, behind ${others(ahead, competition.isPart)} of higher priority`,
+      text: `has capacity, but ${others(ahead, competition.isPart)} with higher priority will be scheduled first`,
     };
   return {
     verdict: 'room',
-    text: `has room (${(total - milliCpuUsed) / MILLI} of ${total / MILLI} cpu free)`,
+    text: `has capacity (${(total - milliCpuUsed) / MILLI} of ${total / MILLI} cpu free)`,
   };
 }
 
@@ -165,19 +165,17 @@ export function placementReason(stands: readonly NodeStand[], isPart: boolean): 
     return silent
       ? {
           code: 'silent',
-          text: `${who(active, stands)} ${active.length === 1 ? 'does' : 'do'} not answer`,
+          text: `${who(active, stands)} ${is(active)} not responding`,
         }
       : {
           code: 'closed',
-          text: `${who(active, stands)} ${active.length === 1 ? 'offers' : 'offer'} no slots now`,
+          text: `${who(active, stands)} ${active.length === 1 ? 'offers' : 'offer'} no slots right now`,
         };
   }
   // The same modules may wait for several nodes.
   const ahead = Math.max(...full.map((stand) => stand.ahead));
   const behind =
-    ahead > 0
-      ? `, and ${others(ahead, isPart)} of higher priority ${ahead === 1 ? 'goes' : 'go'} first`
-      : '';
+    ahead > 0 ? `, and ${others(ahead, isPart)} with higher priority will be scheduled first` : '';
   return { code: 'full', text: `${who(full, stands)} ${is(full)} full${behind}` };
 }
 
@@ -192,8 +190,8 @@ function is(some: readonly unknown[]): string {
 function who(some: readonly NodeStand[], all: readonly NodeStand[]): string {
   if (some.length === all.length && all.length > 1) return `all ${all.length} nodes`;
   if (some.length === 1)
-    return `${all.length === 1 ? 'the only node, ' : 'the only node for it, '}${some[0]!.node},`;
-  return `all ${some.length} nodes for it (${listed(some.map(({ node }) => node))})`;
+    return `${all.length === 1 ? 'the only node, ' : 'the only matching node, '}${some[0]!.node},`;
+  return `all ${some.length} matching nodes (${listed(some.map(({ node }) => node))})`;
 }
 
 /** The node that lacks least is the one that is easiest to help. */
@@ -206,9 +204,9 @@ function noneFits(stands: readonly NodeStand[]): string {
     .filter((lack) => stands.every(({ lacks }) => lacks.some((other) => wanted(other) === lack)));
   const start =
     everywhere.length > 0
-      ? `needs ${listed(everywhere)}: no node has ${everywhere.length === 1 ? 'it' : 'them'}`
-      : 'no node has all that it needs';
-  return `${start} (nearest: ${nearest.node} lacks ${listed(nearest.lacks)})`;
+      ? `requires ${listed(everywhere)}, which no node has`
+      : 'no node meets all of its requirements';
+  return `${start} (closest match: ${nearest.node} lacks ${listed(nearest.lacks)})`;
 }
 
 /** Without what the node has instead. */

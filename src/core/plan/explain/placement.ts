@@ -84,36 +84,36 @@ function why(
   { waits, waitedMs, hasFailed, isCompared, inputBytes, nodes, nodeId }: Placement,
   chosen: NodeEstimate | undefined,
 ): string {
-  if (chosen === undefined) return 'no node fits';
+  if (chosen === undefined) return 'no node meets the requirements of the module';
   if (hasFailed)
     return waits
-      ? `it has failed on all nodes that have room: ${secondsText(chosen.waitMs)} of waiting`
-      : 'it has failed on all nodes that have room, and no other one has room soon';
+      ? `the module has failed on every node with free capacity (expected wait: ${secondsText(chosen.waitMs)})`
+      : 'the module has failed on every node with free capacity, and no other node will be free soon';
   if (!isCompared)
     return inputBytes === 0
-      ? 'the node with room that is loaded least: it takes no files'
-      : 'the node with room that is loaded least: its inputs are too small to matter';
+      ? 'it is the least loaded node with free capacity, and the module has no input files'
+      : 'it is the least loaded node with free capacity, and the inputs are too small to affect placement';
   const others = nodes.filter((one) => one.nodeId !== nodeId && Number.isFinite(one.sumMs));
   const [next] = others;
   const against =
-    next === undefined ? '' : `, next is ${next.node} with ${secondsText(next.sumMs)}`;
+    next === undefined ? '' : `; next best is ${next.node} with ${secondsText(next.sumMs)}`;
   if (waits)
-    return `it is done first there: ${secondsText(chosen.waitMs)} of waiting${chosen.bytes > 0 ? ` and ${secondsText(chosen.moveMs)} to bring ${sizeText(chosen.bytes)}` : ', and it has all of the inputs'}${against}`;
+    return `the module finishes soonest there: ${secondsText(chosen.waitMs)} of waiting${chosen.bytes > 0 ? ` and ${secondsText(chosen.moveMs)} to fetch ${sizeText(chosen.bytes)}` : ' and no inputs to fetch'}${against}`;
   if (waitedMs >= HOLDER_WAIT_MS_MAX)
-    return `it has waited long enough for a node with its inputs (${secondsText(waitedMs)})`;
+    return `the module gave up waiting for a node that has its inputs after ${secondsText(waitedMs)}`;
   if (chosen.waitMs > 0)
-    return `it is done first there, as soon as there is room: ${secondsText(chosen.sumMs)} in all${against}`;
-  return `it is done first there: ${secondsText(chosen.sumMs)} in all${against}`;
+    return `the module finishes soonest there once capacity is free: ${secondsText(chosen.sumMs)} in total${against}`;
+  return `the module finishes soonest there: ${secondsText(chosen.sumMs)} in total${against}`;
 }
 
 /** The reason when only nodes have room on which modules fail. */
 export function avoidedReason(names: readonly string[]): Reason[] {
   if (names.length === 0) return [];
-  const [are, there] = names.length === 1 ? ['is', 'it'] : ['are', 'they'];
+  const avoided = names.length === 1 ? 'that node is' : 'those nodes are';
   return [
     {
       code: 'holder',
-      text: `waits for another node than ${listed(names)}: modules fail there, so ${there} ${are} only tried now and then`,
+      text: `waiting for a node other than ${listed(names)}: modules keep failing there, so ${avoided} only tried occasionally`,
     },
   ];
 }
@@ -128,19 +128,19 @@ export function holderReason({ waits, hasFailed, nodes, nodeId, waitedMs }: Plac
     return [
       {
         code: 'holder',
-        text: `waits for ${node}, which has room in about ${secondsText(chosen.waitMs)}: on those that have room it has failed (for ${secondsText(left)} at most)`,
+        text: `waiting up to ${secondsText(left)} for ${node}, which should be free in about ${secondsText(chosen.waitMs)}, because the module has failed on every node that is free now`,
       },
     ];
   }
   const has =
     bytes === 0
-      ? 'which has all of its inputs'
-      : `which lacks only ${sizeText(bytes)} of its inputs`;
+      ? 'which already has all inputs'
+      : `which lacks only ${sizeText(bytes)} of the inputs`;
   const left = Math.max(0, HOLDER_WAIT_MS_MAX - waitedMs);
   return [
     {
       code: 'holder',
-      text: `waits for ${node}, ${has} and has room in about ${secondsText(chosen.waitMs)}: elsewhere they would have to come first (for ${secondsText(left)} at most)`,
+      text: `waiting up to ${secondsText(left)} for ${node}, ${has} and should be free in about ${secondsText(chosen.waitMs)}; another node would have to fetch them first`,
     },
   ];
 }

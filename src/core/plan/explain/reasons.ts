@@ -64,7 +64,7 @@ function needsReason(state: CellState, module: ModuleRecord, now: number): Reaso
     .needs.map((need) => run.modules[need]!)
     .filter((need) => !isMet(need));
   if (open.length === 0)
-    return isAsked(module) ? [{ code: 'needs', text: 'its `if` is evaluated' }] : [];
+    return isAsked(module) ? [{ code: 'needs', text: 'evaluating its `if` condition' }] : [];
   const rank = ({ phase }: ModuleRecord): number =>
     phase === 'claimed' || phase === 'expanded' ? 0 : phase === 'ready' ? 1 : 2;
   const names = open
@@ -72,7 +72,8 @@ function needsReason(state: CellState, module: ModuleRecord, now: number): Reaso
     .map((need) => {
       const name = moduleName(need);
       if (need.phase === 'expanded') return `${name} (${itemsText(need)})`;
-      if (state.awaitingCopies.has(need.fence)) return `${name} (its files are being copied)`;
+      if (state.awaitingCopies.has(need.fence))
+        return `${name} (its artifacts are being replicated)`;
       return need.phase === 'claimed'
         ? `${name} (running ${onNode(state, need, now)})`
         : need.phase === 'ready'
@@ -80,8 +81,8 @@ function needsReason(state: CellState, module: ModuleRecord, now: number): Reaso
           : name;
     });
   const condition = conditionText(specOf(module));
-  const then = condition === '' ? '' : `; then its \`if\` decides: ${condition}`;
-  return [{ code: 'needs', text: `waits for ${listed(names)}${then}` }];
+  const then = condition === '' ? '' : `; will then run if: ${condition}`;
+  return [{ code: 'needs', text: `waiting for ${listed(names)}${then}` }];
 }
 
 /** Files that are lost: its own, which explains what is seen, and those that it takes, for which it waits. */
@@ -93,7 +94,7 @@ export function fileReasons(state: CellState, module: ModuleRecord): Reason[] {
       : [
           {
             code: 'again',
-            text: `runs again, for the ${ordinal(generation)} time, since all copies of its files were lost`,
+            text: `has to run for the ${ordinal(generation)} time because all copies of its artifacts were lost`,
           },
         ];
   const inputs = phase === 'ready' ? inputsText(state, module) : '';
@@ -108,7 +109,7 @@ export function memoryReason({ memoryRaised, outcome }: ModuleRecord): Reason[] 
   return [
     {
       code: 'memory',
-      text: `asks for ${sizeText(memoryRaised)} of memory, since it was killed with${than}`,
+      text: `now requests ${sizeText(memoryRaised)} of memory because it ran out of memory with${than}`,
     },
   ];
 }
@@ -119,11 +120,13 @@ function inputsText(state: CellState, module: ModuleRecord): string {
   for (const source of absentSources(state, module)) {
     const name = moduleName(source);
     const gone = source.holders.map((node) => nodeName(state, node));
-    const after = isNotMadeAgain(source) ? 'it is executed without them' : `${name} runs again`;
-    if (gone.length === 0) texts.add(`the files of ${name} are lost`);
+    const after = isNotMadeAgain(source)
+      ? 'this module will run without them'
+      : `${name} will run again`;
+    if (gone.length === 0) texts.add(`the artifacts of ${name} are lost`);
     else
       texts.add(
-        `needs files of ${name}, and ${listed(gone)}, which ${gone.length === 1 ? 'has' : 'have'} them, ${gone.length === 1 ? 'is' : 'are'} not there; if nobody comes back, ${after}`,
+        `needs the artifacts of ${name}, which are stored on ${listed(gone)} (offline); if they stay unavailable, ${after}`,
       );
     if (texts.size >= NAMES_SHOWN_MAX) break;
   }
@@ -138,7 +141,7 @@ function barrierReason({ run, template }: ModuleRecord): Reason[] {
   return [
     {
       code: 'barrier',
-      text: `is in wave ${wave} of ${waves.open.length}; wave ${waves.current + 1} has ${counted(left, 'module')} left (barrier)`,
+      text: `waiting at the barrier for wave ${wave} of ${waves.open.length}; wave ${waves.current + 1} has ${counted(left, 'module')} left`,
     },
   ];
 }
@@ -151,7 +154,7 @@ function retryReason(module: ModuleRecord, now: number): Reason[] {
     return [
       {
         code: 'retry',
-        text: `an input was not found on any node, looked for again in ${Math.ceil((module.notBefore - now) / 1_000)} s`,
+        text: `an input was not found on any node; retrying in ${Math.ceil((module.notBefore - now) / 1_000)} s`,
       },
     ];
   const attempt =
@@ -176,7 +179,7 @@ function afterText(module: ModuleRecord): string {
   const { only, never } = specOf(module).retry;
   if ((only ?? never) === undefined) return code;
   const end = code === 'MODULE_EXIT' ? `exit code ${outcome.exitCode}` : code;
-  return `${end}, which ${only === undefined ? '`never` does not name' : '`only` allows'}`;
+  return `${end}, which ${only === undefined ? 'is not listed in `retry.never`' : 'is listed in `retry.only`'}`;
 }
 
 export function pauseReasons(state: CellState, run: RunRecord, now: number): Reason[] {
@@ -198,18 +201,20 @@ export function groupReason(state: CellState, run: RunRecord): Reason[] {
   if (ahead === undefined) return [];
   const { seat } = ahead;
   const name = parseRunId(publicIdOf(state, ahead.run)).short;
-  const where = `run ${name} of group ${run.spec.concurrency?.group ?? ''}`;
+  const where = `run ${name} of concurrency group ${run.spec.concurrency?.group ?? ''}`;
   const until =
     seat === undefined
       ? ''
-      : `, until it has stopped on ${nodeName(state, state.sessions.get(seat.session)?.nodeId ?? '')}`;
-  return [{ code: 'group', text: `waits for ${where}${until}` }];
+      : `, which is still stopping on ${nodeName(state, state.sessions.get(seat.session)?.nodeId ?? '')}`;
+  return [{ code: 'group', text: `waiting for ${where}${until}` }];
 }
 
 function parallelReason(run: RunRecord): Reason[] {
   const { parallelMax } = runPolicy(run.spec);
   if (parallelMax === 0 || liveClaims(run) < parallelMax) return [];
-  return [{ code: 'parallel', text: `the run is at its max-parallel of ${parallelMax}` }];
+  return [
+    { code: 'parallel', text: `the run has reached its max-parallel limit of ${parallelMax}` },
+  ];
 }
 
 /** What the rest of the cluster may be at, which is out of reach or just came back. */
@@ -223,18 +228,21 @@ function apartReasons(state: CellState, module: ModuleRecord, now: number): Reas
   const since = Math.min(...Array.from(state.kin.rivals.values(), (rival) => rival.since));
   if (names.length === 0)
     return [
-      { code: 'apart', text: 'the rest of the cluster has just come back: in a few seconds' },
+      {
+        code: 'apart',
+        text: 'the cluster has just reconnected after a partition; scheduling resumes in a few seconds',
+      },
     ];
-  const who = `${listed(names)}, out of reach for ${span(now - since)},`;
+  const who = `${listed(names)} (unreachable for ${span(now - since)})`;
   return [
     isLeft
       ? {
           code: 'apart',
-          text: `is left to ${who} where it may go on; if ${names.length === 1 ? 'it is' : 'they are'} gone for good: skein cluster recover`,
+          text: `the run is on hold because it may still be in progress on ${who}; if ${names.length === 1 ? 'that node is' : 'those nodes are'} permanently lost, run: skein cluster recover`,
         }
       : {
           code: 'apart',
-          text: `${who} may still be at it, and only one may; if ${names.length === 1 ? 'it is off' : 'they are off'}: skein node vouch ${shellWord(names[0]!)}`,
+          text: `${who} may still be running this or a conflicting exclusive module; if ${names.length === 1 ? 'that node is' : 'those nodes are'} off, confirm it with: skein node vouch ${shellWord(names[0]!)}`,
         },
   ];
 }
@@ -245,7 +253,10 @@ function limitReasons(state: CellState, module: ModuleRecord, now: number): Reas
     const holders = holdersOf(state, limit.key);
     if (holders.length >= limit.max && isOwnKey(limit.key))
       return [
-        { code: 'parallel', text: `${specOf(module).name} is at its max-parallel of ${limit.max}` },
+        {
+          code: 'parallel',
+          text: `${specOf(module).name} has reached its max-parallel limit of ${limit.max}`,
+        },
       ];
     return holders.length < limit.max
       ? []
@@ -273,7 +284,7 @@ function limitText(
 export function holderText(state: CellState, seat: Seat, now: number): string {
   const module = moduleAt(state, seat.run, seat.module);
   const node = nodeName(state, state.sessions.get(seat.session)?.nodeId ?? '');
-  if (module === undefined) return `a run that is gone, on ${node}, until it has stopped there`;
+  if (module === undefined) return `a removed run that is still stopping on ${node}`;
   const live = module.phase === 'claimed' && module.fence === seat.fence;
-  return `run ${moduleLabel(module)} ${live ? onNode(state, module, now) : `on ${node}, until it has stopped there`}`;
+  return `run ${moduleLabel(module)} ${live ? onNode(state, module, now) : `(still stopping on ${node})`}`;
 }

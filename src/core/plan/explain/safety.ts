@@ -35,7 +35,7 @@ export interface Safety {
   readonly safer: string;
 }
 
-const SMALL_NODE = '`--slots 0`, on a Pi or a NAS, 131 MB of memory';
+const SMALL_NODE = '`--slots 0` on a Raspberry Pi or a NAS is enough; it uses 131 MB of memory';
 
 export function safetyOf(seats: Seats): Safety {
   const { files, quorum, voters, alive, standbys, machines } = seats;
@@ -44,7 +44,7 @@ export function safetyOf(seats: Seats): Safety {
   if (files.singleCopyFiles === 0 && !files.checking)
     return alive - majorityOf(voters) < 2
       ? queue
-      : { ...queue, losses: `${queue.losses} (artifacts and logs survive one loss at a time)` };
+      : { ...queue, losses: `${queue.losses} (artifacts and logs survive one failure at a time)` };
   const risk =
     files.singleCopyFiles === 0
       ? 'artifacts and logs are still being checked for second copies'
@@ -64,40 +64,46 @@ function queueSafety(seats: Seats): Safety {
   const { voters, alive, quorum } = seats;
   if (!quorum)
     return {
-      losses: 'this node hears no majority: if that lasts for 15 s it goes on without the others',
+      losses:
+        'this node cannot reach a quorum; if that lasts 15 s, it continues without the other nodes',
       safer: '',
     };
   if (voters === 0)
-    return { losses: 'this node keeps no log, and has not heard yet who does', safer: '' };
+    return {
+      losses: 'this node does not store the log and has not discovered the voters yet',
+      safer: '',
+    };
   if (voters === 1) return oneVoter(seats);
   const spare = Math.max(0, alive - majorityOf(voters));
   if (alive < voters) {
-    const gone = `${voters - alive} of ${voters} machines that vote ${voters - alive === 1 ? 'is' : 'are'} gone`;
-    const left = spare === 0 ? 'no other one may be lost' : 'one more may be lost';
-    return { losses: `${gone}: ${left} until others take their place`, safer: '' };
+    const gone = `${voters - alive} of ${voters} voters ${voters - alive === 1 ? 'is' : 'are'} offline`;
+    const left = spare === 0 ? 'no other voter can fail' : 'only one more voter can fail';
+    return {
+      losses: `${gone}: ${left} until the offline ${voters - alive === 1 ? 'voter is' : 'voters are'} replaced`,
+      safer: '',
+    };
   }
   return spare === 1
-    ? { losses: 'any one may be lost', safer: 'with five machines any two may be lost' }
-    : { losses: 'any two may be lost', safer: '' };
+    ? { losses: 'any one node can fail', safer: 'with five nodes, any two can fail' }
+    : { losses: 'any two nodes can fail', safer: '' };
 }
 
 function oneVoter({ standbys, machines, oneCopy }: Seats): Safety {
   if (machines === 1)
     return {
-      losses: 'one machine: when it is lost, all waits until it is back',
-      safer: 'start Skein on a second one: `skein key show` prints what to type there',
+      losses: 'single node: if it fails, all work waits until it returns',
+      safer: 'add a second node (`skein key show` prints the command to run on it)',
     };
   if (standbys === 0)
     return {
-      losses:
-        'only the machine that leads has the log: when it is lost, all waits until it is back',
-      safer: 'let others vote, too: those that were started with --no-vote do not',
+      losses: 'only the leader stores the log: if it fails, all work waits until it returns',
+      safer: 'start another node without --no-vote so that it stores the log too',
     };
   return {
     losses:
       oneCopy === true
-        ? 'the one that leads must not be lost yet: the other one is still copying the log'
-        : 'either one may be lost: the other one goes on alone after 15 s',
-    safer: `with a third small node (${SMALL_NODE}) all goes on at once, also what only one machine may execute`,
+        ? 'the leader must not fail yet: the other node is still copying the log'
+        : 'either node can fail: the other continues alone after 15 s',
+    safer: `add a third node for immediate failover, including exclusive modules (${SMALL_NODE})`,
   };
 }

@@ -135,7 +135,7 @@ class Stage {
         capabilities,
         running: [],
       });
-      assert(reply.type === 'session', 'a worker of a rehearsal is let in');
+      assert(reply.type === 'session', 'the dry run could not open a session for a worker');
       this.sessions.push({
         session: reply.session,
         slots,
@@ -170,7 +170,7 @@ class Stage {
     });
     assert(
       reply.type === 'run',
-      `a checked pipeline is accepted: ${reply.type === 'error' ? reply.message : ''}`,
+      `the dry run rejected a validated pipeline: ${reply.type === 'error' ? reply.message : ''}`,
     );
     return this.state.runs.get(reply.run)!;
   }
@@ -189,11 +189,11 @@ class Stage {
       this.planner.proposed(claims);
       const reply = this.enter({ type: 'claimBatch', now, claims });
       this.planner.settled(this.state, claims);
-      assert(reply.type === 'claims', 'claims are answered');
+      assert(reply.type === 'claims', 'expected a claims reply to a claim batch');
       for (const [i, { module, session, run: of }] of claims.entries()) {
         assert(
           of === run && reply.fences[i]! > 0,
-          'what was planned is granted: nobody else claims',
+          'a planned claim was refused, although a dry run has no competing claims',
         );
         yield { module, session, fence: reply.fences[i]! };
       }
@@ -255,7 +255,10 @@ export function rehearse(
   workers: readonly Worker[],
   { policy = ordinaryRun, files: carried = [] }: RehearsalOptions = {},
 ): Rehearsal {
-  assert(workers.length > 0 && workers.every(({ slots }) => slots > 0), 'a rehearsal needs a slot');
+  assert(
+    workers.length > 0 && workers.every(({ slots }) => slots > 0),
+    'a dry run needs at least one worker, and each worker needs a slot',
+  );
   const startsMs = new Float64Array(modules.length).fill(Number.NaN);
   const workerOf = new Int32Array(modules.length).fill(-1);
   const movedBytes = new Float64Array(modules.length);
@@ -302,7 +305,7 @@ export function rehearse(
   const unplaced = run.modules.filter(({ phase }) => phase === 'ready').map(({ index }) => index);
   assert(
     unplaced.length > 0 || run.modules.every(({ phase }) => isFinal(phase)),
-    'only a module that fits nowhere keeps a rehearsal from its end',
+    'the dry run stalled although no module is unplaceable',
   );
   return { startsMs, workerOf, movedBytes, moveMs, makespanMs: nowMs, unplaced };
 }
