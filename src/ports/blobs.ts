@@ -1,101 +1,111 @@
 /**
- * Where the blobs of a node lie: whole files by name, and parts of those that are being fetched. Listing is synchronous
- * since it happens before a node joins; everything else answers by callback, later, as `Disk` does. Nothing is checked
- * here: what is read may be damaged, and whoever reads compares digests.
+ * The port for a node's blob storage: complete files by CID, and partial files that are being
+ * fetched. Listing is synchronous because it happens before the node joins. Other operations call
+ * back asynchronously, like `Disk`. The store does not verify contents: data may be corrupt, and
+ * readers must check digests.
  */
 import type { Cid } from '../core/lib/ids.ts';
 import type { DiskRoom } from './disk.ts';
 
 export interface StoredBlob {
   readonly cid: Cid;
-  /** Bytes of the file. */
+  /** File size in bytes. */
   readonly size: number;
-  /** When the blob was last used, wall ms. What was unused for longest is removed first. */
+  /** When the blob was last used, in wall-clock ms. Least recently used blobs are evicted first. */
   readonly usedAt: number;
-  /** A user wants it kept: it is never removed to make room. */
+  /** Whether a user has pinned the blob. Pinned blobs are never evicted. */
   readonly pinned: boolean;
 }
 
-/** A blob of which only a part is here; `size` is that of the part. */
+/** A partially fetched blob. `size` is the size of the partial file. */
 export type StoredPart = Pick<StoredBlob, 'cid' | 'size' | 'usedAt'>;
 
 export interface BlobStore {
-  /** All whole blobs. Called once, before the node joins. */
+  /** Lists all complete blobs. Called once, before the node joins. */
   list(): StoredBlob[];
   /**
-   * Reads `length` bytes from `offset` on, fewer at the end of the file. Of a blob that is not whole it reads the part that
-   * is here.
+   * Reads `length` bytes at `offset`, or fewer at the end of the file. If the blob is incomplete,
+   * it reads from the partial file.
    */
   read(cid: Cid, offset: number, length: number, done: BlobDone<Uint8Array>): void;
   /**
-   * Reads from the part alone. A whole file that is just being removed must not be taken for a part of the next one.
+   * Reads only from the partial file, so that a complete file that is being removed is not mistaken
+   * for newly fetched data.
    */
   readPart(cid: Cid, offset: number, length: number, done: BlobDone<Uint8Array>): void;
-  /** Reads the digests of the chunks of a blob that has more than one. */
+  /** Reads the manifest, which lists the chunk digests of a blob with more than one chunk. */
   manifest(cid: Cid, done: BlobDone<Uint8Array>): void;
-  /** Writes a piece of a blob that is being fetched. It need not survive a power cut. */
+  /**
+   * Writes a piece of a blob that is being fetched. The write does not have to survive a power
+   * failure.
+   */
   writePart(cid: Cid, offset: number, bytes: Uint8Array, done: BlobDone): void;
   /**
-   * Writes a blob of one chunk as a whole. It can be read when `done` is called, and is durable when `sync` says so.
+   * Writes a complete single-chunk blob. It is readable when `done` is called, and durable after
+   * `sync`.
    */
   write(cid: Cid, bytes: Uint8Array, done: BlobDone): void;
-  /** Calls `done` when this blob would survive a power cut. */
+  /** Calls `done` once this blob is durable. */
   sync(cid: Cid, done: BlobDone): void;
   /**
-   * Makes the part the whole file. The file and its manifest are durable when `done` is called, and appear together or not
-   * at all.
-   * @param manifest undefined for a blob of one chunk.
+   * Promotes the partial file to a complete blob. The file and its manifest appear atomically and
+   * are durable when `done` is called.
+   * @param manifest Undefined for a single-chunk blob.
    */
   finish(cid: Cid, size: number, manifest: Uint8Array | undefined, done: BlobDone): void;
-  /** Removes the part of a blob that is not fetched any more. */
+  /** Removes the partial file of a blob that is no longer being fetched. */
   dropPart(cid: Cid, done: BlobDone): void;
-  /** Lists the blobs of which a part is here. */
+  /** Lists the partially fetched blobs. */
   parts(done: BlobDone<readonly StoredPart[]>): void;
-  /** Pins a blob, or unpins it. Durable when `done` is called. */
+  /** Pins or unpins a blob. The change is durable when `done` is called. */
   pin(cid: Cid, on: boolean, done: BlobDone): void;
-  /** Tells how much room the disk has that the blobs lie on. */
+  /** Reports the free and total space of the disk that stores the blobs. */
   room(done: BlobDone<DiskRoom>): void;
   /**
-   * Notes that the blob is used now, so that it is removed later than others.
-   * @param usedAt another time of use, wall ms.
+   * Marks the blob as recently used, which delays its eviction.
+   * @param usedAt The time of use in wall-clock ms, if it is not now.
    */
   touch(cid: Cid, usedAt?: number): void;
-  /** Tells whether anybody wrote to the file since it was stored. That is cheap, since the file itself is not read. */
+  /**
+   * Reports whether the file has been modified since it was stored. This is cheap because it does
+   * not read the contents.
+   */
   sealed(cid: Cid, done: (seal: SealState) => void): void;
   /**
-   * Breaks the seal before the file is compared with its digests. Until `seal` the blob counts as `missing`, also for the
-   * next process, should this one end meanwhile.
+   * Marks the file as unverified before its digests are checked. Until `seal` is called the blob
+   * counts as `missing`, even after a restart.
    */
   unseal(cid: Cid, done: BlobDone): void;
   /**
-   * Says that the file fits its digests. It is synced and counts as `whole` from now on, unless somebody wrote to it since
-   * `unseal`.
+   * Marks the file as matching its digests. It is synced and counts as `whole`, unless it was
+   * modified after `unseal`.
    */
   seal(cid: Cid, done: BlobDone): void;
   remove(cid: Cid, done: BlobDone): void;
-  /** Computes the sha2-256 of these bytes, off the event loop where that is possible. */
+  /** Computes the sha2-256 digest of the bytes, off the event loop if possible. */
   digest(bytes: Uint8Array, done: (digest: Uint8Array) => void): void;
-  /** Computes the sha2-256 of bytes that come in pieces. */
+  /** Creates an incremental sha2-256 hasher. */
   hasher(): BlobHasher;
 }
 
 /**
- * `whole`: the file is as it was stored. `broken`: somebody wrote to it. `missing`: there is no file, or none that can be
- * trusted: it was not compared since `unseal`, or the process that wrote it ended before the file was synced.
+ * The integrity of a stored file. `whole`: unchanged since it was stored. `broken`: modified since
+ * then. `missing`: absent or untrusted, because it has not been verified since `unseal` or the
+ * writing process exited before syncing it.
  */
 export type SealState = 'whole' | 'missing' | 'broken';
 
 export interface BlobHasher {
   update(bytes: Uint8Array): void;
-  /** The digest of everything so far. Nothing can be added after it. */
+  /** Returns the digest of all input. The hasher cannot be updated afterwards. */
   digest(): Uint8Array;
 }
 
 export type BlobDone<T = void> = (error?: Error, value?: T) => void;
 
 /**
- * Whether the machine only lacked something for the moment, such as open files or memory. Such an error says nothing
- * about the file.
+ * Whether an error is a transient resource shortage, such as too many open files or too little
+ * memory. Such an error does not mean that the file is damaged.
  */
 export function isPassing(error: Error): boolean {
   const { code } = error as Error & { readonly code?: unknown };

@@ -1,5 +1,11 @@
-/** Evaluates the keys of the caches of an execution (`records/module.ts`), whose input files are known by then. */
+/**
+ * The port that evaluates an execution's cache keys (`records/module.ts`) once its input files are
+ * known.
+ */
 import type { Execution } from './executor.ts';
 
-/** @returns for each cache its key, then what other keys may begin with. @throws Error that says what is wrong. */
+/**
+ * @returns for each cache, its key followed by its restore-key prefixes.
+ * @throws Error if a key cannot be evaluated.
+ */
 export type EvaluateCacheKeys = (execution: Execution) => ReadonlyArray<readonly string[]>;

@@ -1,29 +1,36 @@
-/** Time, as a port: real in production, virtual in the simulator. */
+/** The clock port: real time in production, virtual time in the simulator. */
 export interface Clock {
-  /** Monotonic milliseconds, with fractions; excludes suspended time. Never compared between nodes. */
+  /**
+   * Returns fractional monotonic milliseconds, excluding time spent suspended. Values are never
+   * compared between nodes.
+   */
   now(): number;
   /**
-   * Wall clock, milliseconds since 1970. Anybody may set it at any moment. For stamps and for people, never for
-   * leases.
+   * Returns wall-clock milliseconds since 1970. This clock can jump at any time, so use it for
+   * timestamps and display, never for leases.
    */
   wall(): number;
   /**
-   * Milliseconds for which `now` has stood still since some moment, because the machine slept. Only differences mean
-   * something. Setting the wall clock changes nothing here. Exact to a second or better.
+   * Returns the cumulative ms that the host has been suspended, during which `now` did not advance.
+   * Only differences are meaningful. The value is accurate to one second and unaffected by changes
+   * to the wall clock.
    */
   slept(): number;
-  /** Calls `callback` once, `delayMs` from now or later. */
+  /** Calls `callback` once, after at least `delayMs`. */
   setTimer(delayMs: number, callback: () => void): Timer;
-  /** Calls `callback` after the present event, before any other one: used to batch what one event caused. */
+  /**
+   * Calls `callback` after the current event and before any other event. Used to batch the effects
+   * of one event.
+   */
   defer(callback: () => void): void;
   /**
-   * Calls `callback` when the present turn is over: after all that was deferred, at the same time as far as clocks
-   * show. For work that is better done once for everything that a turn caused, such as sending.
+   * Calls `callback` at the end of the current turn, after all deferred callbacks and without the
+   * clock advancing. Use it for work that is best done once per turn, such as sending.
    */
   settle(callback: () => void): void;
 }
 
 export interface Timer {
-  /** Nothing happens when the timer has fired already. */
+  /** Cancels the timer. Does nothing if it has already fired. */
   cancel(): void;
 }

@@ -1,22 +1,23 @@
 /**
- * Makes bytes smaller for a slow line, and undoes it. Whoever receives them compares digests; the port only bounds the
- * size: whatever a peer sends, no more comes out than was announced.
+ * The port that compresses data for slow links. Receivers verify digests themselves. The port only
+ * guarantees that decompression never produces more bytes than the peer announced.
  */
 export interface Compressor {
   /**
-   * Compresses off the event loop where that is possible, and calls back later; `bytes` must not change until then.
-   * @param done gets undefined when compressing saves less than SAVING_MIN.
+   * Compresses asynchronously, off the event loop if possible. `bytes` must not change until the
+   * callback runs.
+   * @param done Receives undefined if compression saves less than SAVING_MIN.
    */
   compress(bytes: Uint8Array, done: (compressed: Uint8Array | undefined) => void): void;
   /**
-   * Undoes `compress`, synchronously, since one piece takes a fraction of a millisecond.
-   * @returns undefined when the input is damaged, or does not give `length` bytes.
+   * Reverses `compress`. It is synchronous because one piece takes a fraction of a millisecond.
+   * @returns undefined if the input is corrupt or does not expand to `length` bytes.
    */
   decompress(compressed: Uint8Array, length: number): Uint8Array | undefined;
 }
 
 /**
- * Least share of the bytes that compressing has to save. Below it, undoing it costs the other side more than it
- * gains.
+ * The minimum fraction of bytes that compression must save. Below this, decompression costs the
+ * receiver more than it gains.
  */
 export const SAVING_MIN = 1 / 8;

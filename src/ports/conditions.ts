@@ -1,4 +1,4 @@
-/** Evaluates what stands behind `if` in a pipeline, for the node that leads. */
+/** The port through which the leader evaluates the `if` conditions of a pipeline. */
 import type { ItemSource } from '../core/cell/state/foreach.ts';
 import type { NeedEnd } from '../core/cell/state/dependency-results.ts';
 import type { Json } from '../core/cell/spec/types.ts';
@@ -6,7 +6,7 @@ import type { Slice } from '../core/lib/slice.ts';
 
 export interface ConditionContext {
   readonly params: Readonly<Record<string, Json>>;
-  /** By name of the module. */
+  /** The result and outputs of each dependency, by module name. */
   readonly needs: Readonly<
     Record<string, NeedEnd & { readonly outputs: Readonly<Record<string, Json>> }>
   >;
@@ -14,16 +14,19 @@ export interface ConditionContext {
 }
 
 export interface ConditionAnswer {
-  /** Bits: the standings of the needs under which it holds (`core/cell/state/conditions.ts`). */
+  /**
+   * A bit mask of the dependency statuses under which the condition holds
+   * (`core/cell/state/conditions.ts`).
+   */
   readonly under: number;
-  /** The same for each item, when it reads what an item is; else empty. */
+  /** One such mask per `foreach` item if the condition refers to the item; otherwise empty. */
   readonly items: Uint8Array;
 }
 
 /**
- * Yields whenever the slice is over.
- * @param items of the module with `foreach`, made when they are asked for.
- * @throws Error that says what is wrong.
+ * Evaluates a condition, yielding whenever the slice is used up.
+ * @param items Lazily returns the items of a module with `foreach`.
+ * @throws Error if the condition cannot be evaluated.
  */
 export type EvaluateCondition = (
   text: string,

@@ -1,4 +1,7 @@
-/** Runs modules. The real one starts processes through a supervisor; the simulated one draws outcomes from the seed. */
+/**
+ * The port that runs modules. The real executor starts processes through a supervisor, and the
+ * simulated one derives outcomes from the seed.
+ */
 import type { NeedEnd } from '../core/cell/state/dependency-results.ts';
 import type { Cid, Fence, RunId, RunNumber } from '../core/lib/ids.ts';
 import type {
@@ -11,7 +14,9 @@ import type {
   Outcome,
 } from '../core/cell/spec/types.ts';
 
-/** Everything that an executor has to know to run one module once. All files are on this node already. */
+/**
+ * Everything that an executor needs to run a module once. All input files are already on this node.
+ */
 export interface Execution {
   readonly runId: RunId;
   readonly run: RunNumber;
@@ -20,93 +25,132 @@ export interface Execution {
   readonly module: number;
   readonly spec: ModuleSpec;
   readonly fence: Fence;
-  /** From 1; one more each time that the module runs again because the files it left were lost. */
+  /**
+   * Starts at 1 and increases each time the module has to run again because its artifacts were
+   * lost.
+   */
   readonly generation: number;
-  /** Number of this attempt, from 1. An execution that was lost with its node is not counted. */
+  /** The attempt number, starting at 1. Executions lost to a node failure are not counted. */
   readonly attempt: number;
-  /** What is reserved for it, bytes. @default it asks for none */
+  /**
+   * Memory reserved for the execution, in bytes.
+   * @default none requested
+   */
   readonly memory?: number;
   readonly params: Readonly<Record<string, Json>>;
   readonly env: Readonly<Record<string, string>>;
-  /** Output values of each module that this one needs, by module name. */
+  /** The output values of each dependency, by module name. */
   readonly needs: Readonly<Record<string, Readonly<Record<string, Json>>>>;
-  /** How each of them has ended. @default all have succeeded */
+  /**
+   * The result of each dependency, by module name.
+   * @default all succeeded
+   */
   readonly needEnds?: Readonly<Record<string, NeedEnd>>;
   /** The item that this execution is for, in a module with `foreach`. */
   readonly item?: ExecutionItem;
-  /** Input files, each with the variable that tells the command where they lie. */
+  /** The input files, each with the environment variable that gives the command their path. */
   readonly inputs: readonly ExecutionInput[];
-  /** What of its work folder later runs find again. @default nothing */
+  /**
+   * The parts of the working directory to restore from and save to caches.
+   * @default none
+   */
   readonly caches?: readonly ExecutionCache[];
-  /** Files of the checkpoint that an earlier execution left; empty when there is none. */
+  /** Files of the checkpoint saved by an earlier execution, or empty if there is none. */
   readonly checkpoint: readonly BlobFile[];
-  /** Folders of the checkpoint. @default those in which its files lie */
+  /**
+   * Directories of the checkpoint.
+   * @default the parent directories of its files
+   */
   readonly checkpointFolders?: readonly BlobFolder[];
-  /** The same for every execution of this module with these inputs, so that effects outside can be made once. */
+  /**
+   * A key that is the same for every execution of this module with these inputs. Use it to
+   * deduplicate external side effects.
+   */
   readonly idempotencyKey: string;
   /**
-   * Finds bundled code by its name: source text, or the blob that holds it. Undefined when the run has none of that
-   * name.
+   * Looks up bundled code by name. Returns the source text or the blob that contains it, or
+   * undefined if the run has no such bundle.
    */
   readonly bundle: (name: string) => string | FilesRef | undefined;
 }
 
 export interface ExecutionItem {
-  /** Position of the item in its list, from 0. */
+  /** The zero-based position of the item in its list. */
   readonly index: number;
   /** The value of the item; null when the item is a file. */
   readonly value: Json;
-  /** With numbers as they were written, where that tells more (`core/lib/written.ts`): for whatever becomes text. */
+  /**
+   * The value with numbers in their original spelling, if that differs (`core/lib/written.ts`). Use
+   * it when converting the item to text.
+   */
   readonly written?: Json;
-  /** The file that the item is; null when it is a value. */
+  /** The file that this item refers to, or null if the item is a value. */
   readonly file: BlobFile | null;
 }
 
-/** Files of the work folder that earlier runs have kept under a key, and that later ones are to find. */
+/**
+ * A dependency cache: files in the working directory that are saved under a key and restored in
+ * later runs.
+ */
 export interface ExecutionCache {
   readonly paths: readonly string[];
-  /** What is put into the work folder first; undefined when nothing was found. */
+  /**
+   * The archive to restore into the working directory before the start, or undefined on a cache
+   * miss.
+   */
   readonly archive: Cid | undefined;
-  /** Whether that was kept under the very key: it is not kept again, unless it cannot be unpacked. */
+  /**
+   * Whether the archive matched the exact key. If so, the cache is not saved again unless unpacking
+   * fails.
+   */
   readonly hit: boolean;
-  /** After which end the files are to be kept; undefined = after none. */
+  /** The outcomes after which the cache is saved, or undefined if it is never saved. */
   readonly keep: KeyedCache['when'] | undefined;
-  /** Called before the execution is over, when they are a blob of this node. */
+  /** Called before the execution completes, once the archive is stored as a blob on this node. */
   readonly kept: (archive: { readonly cid: Cid; readonly size: number }) => void;
-  /** Called when they could not be put into place, or not be kept. The execution goes on all the same. */
+  /** Called if the cache could not be restored or saved. The execution continues regardless. */
   readonly failed: (why: string) => void;
 }
 
-/** Files that are put into one place for the command. */
+/** One named input of a command: files that are placed together at one path. */
 export interface ExecutionInput {
   /** Name of the environment variable that holds the path. */
   readonly variable: string;
-  /** Whether the variable holds the path of a single file, rather than that of a folder with all files. */
+  /**
+   * Whether the variable holds the path of a single file instead of a directory containing all the
+   * files.
+   */
   readonly single: boolean;
   readonly files: readonly BlobFile[];
-  /** @default those in which the files lie */
+  /**
+   * Directories of the input.
+   * @default the parent directories of the files
+   */
   readonly folders?: readonly BlobFolder[];
 }
 
-/** How far an execution has come, in its own words. */
+/** The progress that an execution has reported. */
 export interface Progress {
-  /** Share that is done, 0 to 1; null when the module does not say. */
+  /** The completed fraction from 0 to 1, or null if the module does not report one. */
   readonly fraction: number | null;
   readonly message: string;
 }
 
-/** A part of what an execution has printed. */
+/** A range of an execution's log output. */
 export interface LogPiece {
-  /** Where the piece begins in everything that was printed. It is later than asked for when that part was not kept. */
+  /**
+   * The offset of this piece in the full output. It is greater than the requested offset if that
+   * part was discarded.
+   */
   readonly offset: number;
-  /** What was printed there; empty when there is nothing more yet. */
+  /** The output at that offset, or empty if there is no new output yet. */
   readonly bytes: Uint8Array;
 }
 
 export interface Executor {
   /**
-   * Starts one execution. Calls `done` exactly once, also after `cancel`, and never throws.
-   * @param kept gets each checkpoint of the module once it is stored on this node, before `done`.
+   * Starts one execution. It never throws and calls `done` exactly once, even after `cancel`.
+   * @param kept Receives each checkpoint once it is stored on this node, before `done` is called.
    */
   start(
     execution: Execution,
@@ -114,9 +158,10 @@ export interface Executor {
     kept?: (checkpoint: FilesRef) => void,
   ): void;
   /**
-   * Ends an execution with all its processes. Unknown fences are ignored.
-   * @param mode `grace`: SIGTERM, and SIGKILL after the grace time. `now`: SIGKILL at once, since its fence has run out.
-   * @param code the error that the outcome gets.
+   * Stops an execution and all its processes. Unknown fences are ignored.
+   * @param mode `grace` sends SIGTERM, then SIGKILL after the grace period. `now` sends SIGKILL
+   * immediately, because the fence deadline has passed.
+   * @param code The error code for the outcome.
    */
   cancel(
     fence: Fence,
@@ -129,25 +174,26 @@ export interface Executor {
       | 'NODE_EXHAUSTED',
   ): void;
   /**
-   * Finds the execution whose files take most of the disk; undefined when none takes much. Never calls back
-   * synchronously.
+   * Finds the execution that uses the most disk space, or undefined if none uses a significant
+   * amount. Never calls back synchronously.
    */
   largest(done: (fence: Fence | undefined) => void): void;
   /**
-   * Says until when (monotonic ms) exclusive modules, which are `effectful` or hold limits, may live. The supervisor kills
-   * them at that time even if this process hangs, unless it was told a later one.
+   * Sets the time (monotonic ms) until which exclusive modules may run. These are modules that are
+   * `effectful` or hold limits. Unless the deadline is extended, the supervisor kills them at that
+   * time, even if this process hangs.
    */
   setFenceDeadline(monotonicMs: number): void;
-  /** Fences of the executions that have not ended. */
+  /** Returns the fences of the executions that have not finished. */
   running(): Fence[];
   /**
-   * What an execution said last of its progress: the same object until it says something else, undefined when it has
-   * said nothing.
+   * Returns an execution's latest progress report, or undefined if there is none. The same object
+   * is returned until a new report arrives.
    */
   progress(fence: Fence): Progress | undefined;
   /**
-   * Reads what an execution has printed so far. Never calls back synchronously.
-   * @param done gets undefined when the execution is not on this node, or has ended.
+   * Reads the output of a running execution. Never calls back synchronously.
+   * @param done Receives undefined if the execution is not on this node or has finished.
    */
   readLog(
     fence: Fence,
@@ -155,6 +201,6 @@ export interface Executor {
     length: number,
     done: (piece: LogPiece | undefined) => void,
   ): void;
-  /** Kills what still runs and ends the supervisor. */
+  /** Kills all remaining executions and stops the supervisor. */
   stop(done: () => void): void;
 }

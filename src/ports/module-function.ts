@@ -1,65 +1,89 @@
 /**
- * Modules written in TypeScript: the function behind `uses: ./file.ts#name`, or one that is registered with
- * `createNode`.
+ * Types for modules written in TypeScript: functions referenced by `uses: ./file.ts#name` or
+ * registered with `createNode`.
  */
 import type { Json } from '../core/cell/spec/types.ts';
 
 export interface NeededModule {
   readonly outputs: Readonly<Record<string, Json>>;
-  /** How it has ended: `success`, `failure`, `skipped` or `cancelled`; with `continue-on-error` a failure is a success. */
+  /**
+   * The result of the dependency: `success`, `failure`, `skipped` or `cancelled`. With
+   * `continue-on-error`, a failure counts as `success`.
+   */
   readonly result?: string;
-  /** The same without regard to `continue-on-error`. */
+  /** The result of the dependency before `continue-on-error` is applied. */
   readonly outcome?: string;
-  /** What failed, in words: of a module with `foreach` each failed item, by its name. */
+  /**
+   * Descriptions of the failures. For a module with `foreach`, each failed item is listed by name.
+   */
   readonly failures?: readonly string[];
 }
 
 /**
- * What the function gets. All but the functions and `signal` is plain data, and changing it changes nothing outside.
+ * The argument of a module function. Apart from `signal` and the functions, it is plain data, and
+ * modifying it has no effect on the run.
  */
 export interface ModuleContext {
   /** Parameters of the run. */
   readonly params: Readonly<Record<string, Json>>;
-  /** The modules that this one needs, by name as in expressions: `needs.split.outputs.parts`. */
+  /** The dependencies of this module by name, as in expressions: `needs.split.outputs.parts`. */
   readonly needs: Readonly<Record<string, NeededModule>>;
-  /** `env` of the pipeline and of the module, with expressions resolved. It is not the environment of the process. */
+  /**
+   * The `env` of the pipeline and the module, with expressions resolved. This is not `process.env`.
+   */
   readonly env: Readonly<Record<string, string>>;
-  /** Paths of input files, and of folders with input files, by variable: `inputs.SRC`. The files are read-only. */
+  /**
+   * Paths of the input files and directories by variable name, such as `inputs.SRC`. The files are
+   * read-only.
+   */
   readonly inputs: Readonly<Record<string, string>>;
   /**
-   * The working directory while the function runs, and where `outputs` are looked for when it has returned. '' for a module
-   * without `inputs` and `outputs`.
+   * The working directory of the function, where `outputs` are collected after it returns. It is ''
+   * for a module without `inputs` and `outputs`.
    */
   readonly workDir: string;
   /**
-   * A folder that is saved now and then while the function runs, and begins with what an earlier execution saved. '' for a
-   * module without `checkpoint`.
+   * A directory that is saved periodically while the function runs and restored for the next
+   * execution. It is '' for a module without `checkpoint`.
    */
   readonly checkpointDir: string;
-  /** Number of this attempt, from 1. An execution that was lost with its node is not counted. */
+  /** The attempt number, starting at 1. Executions lost to a node failure are not counted. */
   readonly attempt: number;
-  /** A number that rises with every execution of this module. Hand it to systems that can refuse an older one. */
+  /**
+   * A fencing token that increases with every execution of this module. Pass it to external systems
+   * that can reject stale tokens.
+   */
   readonly fence: number;
   readonly runId: string;
   readonly runName: string;
   /** Name of the module. */
   readonly module: string;
-  /** The same for every execution of this module with these inputs, so that effects outside can be made once. */
+  /**
+   * A key that is the same for every execution of this module with these inputs. Use it to
+   * deduplicate external side effects.
+   */
   readonly idempotencyKey: string;
-  /** The item that this execution is for, in a module with `foreach`: its value, or the path when it is a file. */
+  /** The current item of a module with `foreach`: its value, or its path if it is a file. */
   readonly item?: Json | undefined;
-  /** Position of the item in its list, from 0. */
+  /** The zero-based position of the item in its list. */
   readonly itemIndex?: number | undefined;
-  /** Aborted on cancel and on timeout. A process that does not end within the grace time after that is killed. */
+  /**
+   * Aborted on cancellation or timeout. The process is killed if it does not exit within the grace
+   * period.
+   */
   readonly signal: AbortSignal;
-  /** Adds a line to the log. Takes what `console.log` takes. */
+  /** Writes a line to the module's log. Accepts the same arguments as `console.log`. */
   readonly log: (...parts: unknown[]) => void;
-  /** Tells how far the function is, from 0 to 1, and in words what it does. Users see it about once a second. */
+  /**
+   * Reports progress from 0 to 1, with an optional status message. Users see updates about once per
+   * second.
+   */
   readonly progress: (fraction: number, message?: string) => void;
 }
 
 /**
- * What the function returns, or resolves to, becomes the outputs of the module: an object gives one output for each key,
- * other JSON the output `value`, undefined none. Each output takes at most 4 KB as JSON.
+ * A module function. Its return value, or the value of its promise, becomes the module's outputs.
+ * An object produces one output per key, any other JSON value produces the output `value`, and
+ * undefined produces none. Each output is limited to 4 KB of JSON.
  */
 export type ModuleFunction = (context: ModuleContext) => unknown;

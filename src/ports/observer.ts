@@ -1,4 +1,7 @@
-/** Core and runtime never log or count: they tell the observer, and src/io/metrics makes lines and figures of it. */
+/**
+ * The port for logging and metrics. The core and the runtime only notify the observer, and
+ * src/io/metrics turns the notes into log lines and metrics.
+ */
 export interface Observer {
   notify(note: Note): void;
 }
@@ -7,10 +10,10 @@ export type NoteLevel = 'debug' | 'info' | 'warn' | 'error';
 
 export interface Note {
   readonly level: NoteLevel;
-  /** Stable kebab-case name of the kind of event, e.g. `leader-elected`, `frame-dropped`. */
+  /** The stable kebab-case event code, such as `leader-elected` or `frame-dropped`. */
   readonly event: string;
-  /** One sentence for people. */
+  /** A human-readable message of one sentence. */
   readonly message: string;
-  /** Figures and names for machines; they go beside the message into the log. */
+  /** Structured fields that are logged with the message. */
   readonly data?: Readonly<Record<string, unknown>>;
 }

@@ -1,10 +1,13 @@
-/** Makes sure that a machine is off which is out of reach and may still execute what only one may. */
+/**
+ * The fencing port: ensures that an unreachable node is off, because it may still be running an
+ * exclusive module.
+ */
 import type { NodeId } from '../core/lib/ids.ts';
 
 export interface FencedNode {
   readonly nodeId: NodeId;
   readonly name: string;
-  /** As it told them last. */
+  /** The addresses that the node last advertised. */
   readonly addresses: readonly string[];
 }
 

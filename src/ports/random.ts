@@ -1,7 +1,7 @@
-/** Chance, as a port: real in production, drawn from the seed in the simulator. */
+/** The randomness port: real in production, seeded in the simulator. */
 export interface Random {
-  /** A number in [0, 1), each equally likely. */
+  /** Returns a uniform random number in [0, 1). */
   float(): number;
-  /** `length` random bytes; unpredictable in production, seeded in the simulator. */
+  /** Returns `length` random bytes, which are unpredictable in production. */
   bytes(length: number): Uint8Array;
 }

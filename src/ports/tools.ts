@@ -1,10 +1,14 @@
 import type { WantedTool } from '../core/lib/wanted-tool.ts';
 
-/** Looks for programs on this machine, which may be installed, replaced and removed while the node runs. */
+/**
+ * The port that detects programs on this host. They may be installed, upgraded or removed while the
+ * node runs.
+ */
 export interface ToolFinder {
   /**
-   * Looks for these programs. Never calls back synchronously.
-   * @param done gets the version of each program that is here, '' when it is not known.
+   * Looks for the given programs. Never calls back synchronously.
+   * @param done Receives the version of each program that was found, or '' if its version is
+   * unknown.
    */
   find(tools: readonly WantedTool[], done: (found: ReadonlyMap<string, string>) => void): void;
 }

@@ -1,73 +1,91 @@
 /**
- * Messages between nodes. Delivery is best effort: a message may be lost when a link closes, and the layers above
- * retry. Within one channel of one connection, order is kept and nothing is doubled; across reconnects nothing is
- * promised. Callbacks are never called from inside a call to the port.
+ * The port for messages between nodes. Delivery is best effort: messages may be lost when a link
+ * closes, and higher layers retry. Within one channel of one connection, messages stay in order and
+ * are not duplicated. There are no guarantees across reconnects. Callbacks are never invoked from
+ * within a call to the port.
  */
 import type { NodeId } from '../core/lib/ids.ts';
 
 /**
- * What a message is part of, so that small ones need not wait for large ones. `raft`: consensus, which never queues behind
- * anything else. `work`: sessions, claims, results and clients. `bulk`: snapshots. `blob`: files.
+ * Separate channels keep small messages from queueing behind large ones. `raft` carries consensus
+ * and never queues behind other traffic. `work` carries sessions, claims, results and client
+ * requests. `bulk` carries snapshots, and `blob` carries files.
  */
 export type Channel = 'raft' | 'work' | 'bulk' | 'blob';
 
 export interface TransportEvents {
   /**
-   * A message came. The `bytes` of the channel `blob` are valid during the call only, since their memory is used
-   * again.
+   * Called when a message arrives. On the `blob` channel, `bytes` is valid only during the call
+   * because the buffer is reused.
    */
   message(from: NodeId, channel: Channel, bytes: Uint8Array): void;
-  /** The first connection to this peer opened. `bootId` names its process, as its handshake says. */
+  /**
+   * Called when the first connection to a peer opens. `bootId` comes from the handshake and
+   * identifies the peer's process.
+   */
   peerUp(peer: NodeId, bootId: string): void;
-  /** The last connection to this peer closed. */
+  /** Called when the last connection to a peer closes. */
   peerDown(peer: NodeId): void;
   /**
-   * A node was met that has the key of this cluster and a version too old or too new to talk with. This is told again now
-   * and then, as long as the node is there. `why` tells people what to install where.
+   * Called when a peer has the cluster key but an incompatible version. It is repeated periodically
+   * while the peer is present. `why` explains which node to upgrade.
    */
   foreign(peer: NodeId, why: string): void;
-  /** A gossiped beacon came, maybe of a node that this one has no connection to. */
+  /** Called when a gossiped beacon arrives, possibly from a node that is not directly connected. */
   gossip(from: NodeId, bytes: Uint8Array): void;
 }
 
 /**
- * `refused`: the machine answers, but no process listens there. `rebooted`: another process than the last one
- * answered.
+ * The result of a redial. `refused`: the host is reachable but no process is listening. `rebooted`:
+ * a different process than before answered.
  */
 export type RedialOutcome = 'connected' | 'refused' | 'rebooted' | 'unreachable';
 
 export interface Transport {
   readonly self: NodeId;
-  /** Names this process: a node has another one after each start. */
+  /** Identifies this process. A node gets a new boot ID on every start. */
   readonly bootId: string;
   start(events: TransportEvents): void;
   stop(): void;
   /**
-   * Queues one message. Messages of one event-loop turn to one peer leave as one frame.
-   * @returns false when there is no connection or the queue is full: the message is dropped.
+   * Queues one message. Messages to the same peer within one event loop turn are sent as one frame.
+   * @returns false if the message was dropped because there is no connection or the queue is full.
    */
   send(to: NodeId, channel: Channel, bytes: Uint8Array): boolean;
-  /** Bytes that wait for the network. Senders of `bulk` and `blob` look at it and wait. */
+  /**
+   * Returns the number of bytes waiting to be sent. Senders on `bulk` and `blob` use it for
+   * backpressure.
+   */
   queued(to: NodeId, channel: Channel): number;
-  /** All peers with a connection. */
+  /** Returns all connected peers. */
   peers(): NodeId[];
   isConnected(peer: NodeId): boolean;
-  /** The `LEVEL` that a connected peer understands, as its handshake says; 0 for all others. */
+  /**
+   * Returns the protocol `LEVEL` from a connected peer's handshake, or 0 if the peer is not
+   * connected.
+   */
   levelOf(peer: NodeId): number;
-  /** Remembers where a peer was seen, and tries to connect, at ever longer intervals, until `forget`. Addresses of this node itself are only checked for a clone. */
+  /**
+   * Records a peer's addresses and dials it with increasing backoff until `forget` is called.
+   * Addresses given for this node's own ID are only checked for a clone.
+   */
   learn(peer: NodeId, addresses: readonly string[]): void;
   forget(peer: NodeId): void;
-  /** Addresses on which others can reach this node, as multiaddrs. */
+  /** Returns the multiaddrs at which other nodes can reach this node. */
   addresses(): string[];
-  /** Addresses at which a peer was seen. */
+  /** Returns the known addresses of a peer. */
   addressesOf(peer: NodeId): string[];
-  /** Tries one new connection at once, or confirms the present one with a round trip. */
+  /** Dials the peer once immediately, or verifies the existing connection with a round trip. */
   redial(peer: NodeId, lastBootId: string, done: (outcome: RedialOutcome) => void): void;
   /**
-   * Tells whether the system of a peer takes connections for its process. It does for a process that is too busy to answer,
-   * and does not when the process is gone or the machine out of reach.
+   * Checks whether the peer's operating system accepts connections on its port. This is true for a
+   * process that is too busy to respond, and false if the process has exited or the host is
+   * unreachable.
    */
   listens(peer: NodeId, done: (listens: boolean) => void): void;
-  /** Gossips to all nodes of the cluster, also to those without a connection. Some may miss it. */
+  /**
+   * Gossips a message to all nodes in the cluster, including those not directly connected. Delivery
+   * is not guaranteed.
+   */
   publish(bytes: Uint8Array): void;
 }

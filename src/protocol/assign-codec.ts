@@ -1,4 +1,7 @@
-/** Claims for a worker, by hand: the leader writes one for each module that it hands out. */
+/**
+ * The codec for claims assigned to a worker. It is hand-written for speed, because the leader
+ * encodes one claim per module.
+ */
 import { HOLDERS_MAX, NEED_FAILURES_MAX } from '../core/cell/spec/limits.ts';
 import { results, type NeedEnd } from '../core/cell/state/dependency-results.ts';
 import type { ItemSource } from '../core/cell/state/foreach.ts';
@@ -7,7 +10,9 @@ import type { Fence, NodeId, RunNumber } from '../core/lib/ids.ts';
 import { flat, type Reader } from './reader.ts';
 import { filesRefFields, readFilesRef } from './spec-codec.ts';
 
-/** One claim for a worker: everything that the run's specification does not say. */
+/**
+ * One claim assigned to a worker, with all the information that is not in the run's specification.
+ */
 export interface AssignItem {
   readonly run: RunNumber;
   readonly module: number;
@@ -15,25 +20,43 @@ export interface AssignItem {
   readonly generation: number;
   readonly attempt: number;
   readonly inputsHash: string;
-  /** Output values of each needed module, in the order of the module's `needs`. */
+  /** The output values of each dependency, in the order of the module's `needs`. */
   readonly needs: ReadonlyArray<Readonly<Record<string, Json>>>;
-  /** Files of each input, in the order of the module's `files.inputs`: one, or of a module with `foreach` one for each item. */
+  /**
+   * The files of each input, in the order of the module's `files.inputs`. An input has one
+   * reference, or one per item if its producer uses `foreach`.
+   */
   readonly inputs: ReadonlyArray<readonly FilesRef[]>;
-  /** Nodes that have them, in the same order, and then those that have the list of an item. A hint. */
+  /**
+   * A hint of which nodes have each input, in the order of `inputs`, followed by the nodes that
+   * have the item's file list.
+   */
   readonly inputHolders: ReadonlyArray<readonly NodeId[]>;
-  /** What an earlier execution got so far; null = nothing. */
+  /** The checkpoint saved by an earlier execution, or null if there is none. */
   readonly checkpoint: FilesRef | null;
-  /** Of an item of a `foreach`: position of its specification, position in its list, and what it is. */
+  /**
+   * For a `foreach` item: the position of its module in the specification, its position in the
+   * list, and its value or file.
+   */
   readonly item: {
     readonly template: number;
     readonly number: number;
     readonly source: ItemSource;
   } | null;
-  /** How each needed module has ended, in the same order. @default all have succeeded */
+  /**
+   * The result of each dependency, in the order of the module's `needs`.
+   * @default all succeeded
+   */
   readonly needEnds?: readonly NeedEnd[];
-  /** What it asks for after it had too little, bytes. @default what its specification says */
+  /**
+   * The raised memory request in bytes, after the module ran out of memory.
+   * @default the amount in its specification
+   */
   readonly memory?: number;
-  /** `SKEIN_IDEMPOTENCY_KEY`. @default `legacyKey` in `core/cell/state/idempotency.ts` */
+  /**
+   * The value of `SKEIN_IDEMPOTENCY_KEY`.
+   * @default `legacyKey` in `core/cell/state/idempotency.ts`
+   */
   readonly idempotencyKey?: string;
 }
 
@@ -57,7 +80,7 @@ export function assignFields(item: AssignItem): unknown[] {
   ];
 }
 
-/** Up to the last that there is. */
+/** Encodes the optional trailing fields, up to the last one that is present. */
 function lastFields(
   written: unknown,
   needEnds: unknown,

@@ -1,6 +1,6 @@
 /**
- * Messages and log commands as versions of lower levels know them. Level 0 refuses files with marks and details, and items with
- * written numbers; a log below level 2 has no times of executions.
+ * Downgrades messages and log commands for older protocol levels. Level 0 rejects file metadata and
+ * the original spelling of numbers in items. Logs below level 2 have no execution timings.
  */
 import { bareFiles, bareOutcome } from '../core/cell/spec/files.ts';
 import type { ItemSource } from '../core/cell/state/foreach.ts';
@@ -8,7 +8,7 @@ import type { Command, ResultItem } from '../core/cell/spec/types.ts';
 import { changed } from '../records/level.ts';
 import type { AssignItem, WorkMessage } from './messages.ts';
 
-/** What the log of a cell may hold at this level. */
+/** Removes the fields of a command that a cell's log may not contain at this level. */
 export function commandAtLevel(command: Command, level: number): Command {
   const recent = level >= 5 ? command : withoutWriteId(command);
   const known = level >= 3 ? recent : beforeLevel3(recent);
@@ -23,15 +23,15 @@ function withoutWriteId(command: Command): Command {
   return rest;
 }
 
-/** Older nodes compute the idempotency key themselves. */
+/** Removes idempotency keys from assignments to older nodes, which compute the key themselves. */
 export function withoutIdempotencyKeys(message: WorkMessage): WorkMessage {
   if (message.type !== 'assign') return message;
   return { ...message, items: message.items.map(({ idempotencyKey: _key, ...item }) => item) };
 }
 
 /**
- * Below level 3 files of lists have no names and results no remarks, and nothing is said of the memory that executions take, nor
- * of what one asks for after it had too little.
+ * Removes the fields added in level 3: the names of files in lists, result remarks, memory usage
+ * and raised memory requests.
  */
 export function beforeLevel3<M extends Command | WorkMessage>(message: M): M {
   if (message.type === 'assign')
@@ -80,7 +80,10 @@ export function bareMessage(message: WorkMessage): WorkMessage {
   }
 }
 
-/** Versions of level 1 take what comes behind a claim for something else. */
+/**
+ * Removes dependency results from assignments, because level 1 nodes would misinterpret the
+ * trailing fields.
+ */
 export function withoutNeedEnds(message: WorkMessage): WorkMessage {
   if (message.type !== 'assign' || message.items.every(({ needEnds }) => needEnds === undefined))
     return message;

@@ -1,4 +1,7 @@
-/** What nodes say to each other about blobs, on a channel of its own so that heartbeats never wait behind it. */
+/**
+ * Messages for blob transfer. They use their own channel so that heartbeats never queue behind
+ * them.
+ */
 import { CACHE_KEY_LENGTH_MAX, HOLDERS_MAX } from '../core/cell/spec/limits.ts';
 import type { Cid, NodeId } from '../core/lib/ids.ts';
 import { wholeOf } from '../records/positional.ts';
@@ -43,7 +46,7 @@ const cid = byHand<Cid>(
   },
 );
 
-/** A bit for each chunk that is here, lowest bit first; null = all of them. */
+/** A bitmap of the chunks that the node has, lowest bit first. Null means all chunks. */
 const chunks = byHand<Uint8Array | null>(
   (bits) => bits,
   (reader) => reader.bytesOrNull(BLOB_BYTES_MAX / BLOB_CHUNK_BYTES / 8),
@@ -57,7 +60,7 @@ const piece = byHand<Uint8Array>(
 const cacheKey = text(CACHE_KEY_LENGTH_MAX);
 const cacheKeys = values(cacheKey, KEYS_ASKED_MAX);
 const cacheScope = text(32);
-/** As `CacheEntry` in `runtime/caches`. */
+/** The wire form of `CacheEntry` in `runtime/caches`. */
 const cache = struct({
   key: cacheKey,
   scope: cacheScope,
@@ -67,85 +70,118 @@ const cache = struct({
   ageMs: count,
 });
 
-/** The first level that knows `inventory`, its reply, and the field `repair`. */
+/** The first protocol level that supports `inventory`, its reply and the `repair` field. */
 export const INVENTORY_LEVEL = 5;
 
 /** The blob is read for a repair, which does not count as a use of it. */
 const repair = added(INVENTORY_LEVEL, flag);
 
-/** All that travel as CBOR. A new one goes to the end, and only to nodes whose level knows it. */
+/**
+ * All blob messages encoded as CBOR. Add new messages at the end, and send them only to nodes whose
+ * level supports them.
+ */
 const listed = union({
-  /** Who has it? Whoever asks wants it, and tells those that answered what it has itself from then on. */
+  /**
+   * Queries whether the recipient has a blob. The sender is fetching it and will notify the nodes
+   * that reply of the chunks that it gains.
+   */
   find: struct({ cid }),
   have: struct({ cid, size: whole(0, BLOB_BYTES_MAX), chunks }),
   haveNot: struct({ cid }),
-  /** One more chunk is here: to those that asked before. */
+  /** Notifies nodes that sent `find` that the sender has one more chunk. */
   gained: struct({ cid, chunk: count }),
-  /** `chunk` -1 = the manifest. Answered by pieces in order, or by `refuse`. `zstd`: they may be compressed. */
+  /**
+   * Requests a chunk, or the manifest if `chunk` is -1. The reply is a sequence of pieces or
+   * `refuse`. With `zstd`, the pieces may be compressed.
+   */
   want: struct({ id: count, cid, chunk: whole(-1, Number.MAX_SAFE_INTEGER), zstd: flag, repair }),
-  /** `gone`: not here (any more). `busy`: later. */
+  /** Rejects a request. `gone`: the node does not have the blob. `busy`: retry later. */
   refuse: struct({ id: count, reason: choice('gone', 'busy') }),
   stop: struct({ id: count }),
-  /** A chunk that came from there does not fit its digest: the holder should look at its copy. */
+  /**
+   * Reports that a chunk from the recipient did not match its digest, so the recipient should
+   * verify its copy.
+   */
   doubt: struct({ cid, chunk: count }),
-  /** Keep a copy; asked again until it is answered. */
+  /** Requests that the recipient store a replica. It is repeated until answered with `kept`. */
   keep: struct({
     cid,
-    /** And of the files that it lists. */
+    /** Whether to also replicate the files that this blob lists. */
     tree: flag,
-    /** Do not trust the own disk. */
+    /** Whether the recipient must verify an existing copy instead of trusting its disk. */
     check: flag,
-    /** Somebody waits for it. */
+    /** Whether other work is blocked on this replica. */
     urgent: flag,
-    /** A hint. */
+    /** A hint of which nodes have the blob. */
     holders: values(text<NodeId>(NAME_LENGTH_MAX), HOLDERS_MAX),
   }),
-  /** This one is on its way here from somebody who has all: to those that asked before, so that they ask for others. */
+  /**
+   * Notifies nodes that sent `find` that the sender is fetching this chunk from a node with the
+   * whole blob, so that they request other chunks.
+   */
   taking: struct({ cid, chunk: count }),
-  /** What has this execution printed from `offset` on? `wait`: if it is nothing, a few seconds for more. Answered by one `logPiece`. */
+  /**
+   * Requests an execution's output from `offset` on. With `wait`, the recipient waits a few seconds
+   * if there is no new output. The reply is one `logPiece`.
+   */
   readLog: struct({ id: count, fence: count, offset: count, wait: flag }),
-  /** `over`: it is not executed here (any more). A later offset than asked: what lay between is not kept. */
+  /**
+   * The reply to `readLog`. `over` means that the execution is not running on this node. If
+   * `offset` is greater than requested, the output in between was discarded.
+   */
   logPiece: struct({ id: count, over: flag, offset: count, bytes: piece }),
   kept: struct({
     cid,
-    /** `tree`, `check`: as it was asked. */
+    /** `tree` and `check` echo the `keep` request. */
     tree: flag,
     check: flag,
-    /** `whole`: here and synced, with all that it lists. `coming`: being fetched. `full`: no room. `missing`: nobody was found who has it. */
+    /**
+     * `whole`: stored and synced, including all listed files. `coming`: being fetched. `full`: out
+     * of disk space. `missing`: no node that has the blob was found.
+     */
     state: choice('whole', 'coming', 'full', 'missing'),
-    /** How far it has come. */
+    /** Number of bytes fetched so far. */
     bytesHere: count,
   }),
-  /** Small blobs of one chunk each, all in one answer: a pack (pack-codec.ts) of the first of them, as many as it takes. Answered as `want` is. */
+  /**
+   * Requests several small single-chunk blobs at once. The reply is a pack (pack-codec.ts) with as
+   * many of them as fit, in order, sent in pieces as for `want`.
+   */
   wantPack: struct({ id: count, cids: values(cid, PACK_ASKED_MAX), zstd: flag, repair }),
-  /** Which caches are there whose keys begin with one of these? `scope` '' = of any. From here on only to level 3. */
+  /**
+   * Requests the caches whose keys start with one of `keys`. An empty `scope` matches any scope.
+   * This message and the following ones need at least level 3.
+   */
   findCaches: struct({ id: count, scope: cacheScope, keys: cacheKeys }),
-  /** What was kept under these keys is not wanted any more. */
+  /** Deletes the caches stored under these keys. */
   dropCaches: struct({ id: count, keys: cacheKeys }),
-  /** The answer to both: those that are there, or were. `removed`: keys that somebody did not want so long ago. */
+  /**
+   * The reply to `findCaches` and `dropCaches`, listing the caches found or deleted. `removed`
+   * lists deleted keys with the time since their deletion.
+   */
   caches: struct({
     id: count,
-    /** Of the node. */
+    /** The name of the replying node. */
     name: text(NAME_LENGTH_MAX),
     entries: list(cache, CACHES_MAX),
     removed: list(struct({ key: cacheKey, ageMs: count }), REMOVED_MAX),
   }),
-  /** Asks which of these blobs the node has. It is repeated until a reply says `done`. */
+  /** Queries which of these blobs the node has. It is repeated until a reply has `done` set. */
   inventory: struct({
     id: count,
     /** `size` and `ageMs`, the time since the blob's run ended, are only used for fetching. */
     blobs: list(struct({ cid, tree: flag, size: count, ageMs: count }), INVENTORY_BLOBS_MAX),
-    /** A node that has the blobs, if missing ones are to be fetched first; otherwise ''. */
+    /** The node from which to fetch missing blobs first, or '' to fetch nothing. */
     source: text<NodeId | ''>(NAME_LENGTH_MAX),
   }),
   inventoryReply: struct({
     id: count,
     done: flag,
-    /** Changes for as long as the work advances. */
+    /** A counter that changes while the inventory is making progress. */
     progress: count,
-    /** Positions of the blobs that are durable on the node, with all files that they list. */
+    /** Positions of the blobs that are durable on the node, including all files that they list. */
     has: values(count, INVENTORY_BLOBS_MAX),
-    /** How much the node can store without evicting anything. */
+    /** How many more bytes the node can store without evicting anything. */
     spareBytes: count,
     retentionMs: count,
   }),

@@ -1,4 +1,7 @@
-/** How a blob is cut: chunks of 4 MiB, each with its digest, so that each is checked by itself and may come from anybody. */
+/**
+ * Blob manifests. A blob is split into 4 MiB chunks with one digest each, so that every chunk can
+ * be fetched from any node and verified on its own.
+ */
 import type { Cid } from '../core/lib/ids.ts';
 import { SkeinError } from '../errors.ts';
 import { DIGEST_BYTES, readCid } from './cid.ts';
@@ -7,27 +10,33 @@ import { decodeWire, encodeWire } from './reader.ts';
 
 const VERSION = 1;
 
-/** What is needed to fetch and check a blob. */
+/** The information needed to fetch and verify a blob. */
 export interface BlobLayout {
   readonly cid: Cid;
   readonly size: number;
-  /** At least 1: an empty file is one empty chunk. */
+  /** At least 1, because an empty file has one empty chunk. */
   readonly chunkCount: number;
-  /** Digests of the chunks, one after the other. */
+  /** The concatenated digests of the chunks. */
   readonly digests: Uint8Array;
 }
 
-/** Does a file of this size need a manifest, or is it one chunk that is named by its own digest? */
+/**
+ * Whether a file of this size needs a manifest. A smaller file is a single chunk whose CID is its
+ * own digest.
+ */
 export function needsManifest(size: number): boolean {
   return size > BLOB_CHUNK_BYTES;
 }
 
-/** @param digests of all chunks, 32 bytes each. */
+/** @param digests The concatenated digests of all chunks, 32 bytes each. */
 export function encodeManifest(size: number, digests: Uint8Array): Uint8Array {
   return encodeWire([VERSION, size, BLOB_CHUNK_BYTES, digests]);
 }
 
-/** The only chunk of a small file. @param cid of kind raw. */
+/**
+ * Returns the layout of a single-chunk file.
+ * @param cid A CID of kind `raw`.
+ */
 export function layoutOfRaw(cid: Cid, size: number): BlobLayout {
   const read = readCid(cid);
   if (read?.kind !== 'raw' || size > BLOB_CHUNK_BYTES)
@@ -38,7 +47,11 @@ export function layoutOfRaw(cid: Cid, size: number): BlobLayout {
   return { cid, size, chunkCount: 1, digests: read.digest };
 }
 
-/** @param bytes whose digest is that of `cid`: to be checked by the caller. @throws SkeinError BLOB_INVALID */
+/**
+ * Decodes a manifest.
+ * @param bytes The caller must have verified these against `cid`.
+ * @throws SkeinError BLOB_INVALID
+ */
 export function layoutOfManifest(cid: Cid, bytes: Uint8Array): BlobLayout {
   const refuse = (why: string): SkeinError =>
     new SkeinError('BLOB_INVALID', `the manifest ${cid} ${why}`);

@@ -1,4 +1,4 @@
-/** Bytes of snapshots in transit and of beacons. */
+/** Codecs for snapshot transfer messages and beacons. */
 import { wholeOf } from '../records/positional.ts';
 import { encodeMessage } from './message-bytes.ts';
 import { BEACON_BYTES_MAX } from './limits.ts';

@@ -1,11 +1,12 @@
 /**
- * Reading and writing of compact binary layouts: unsigned varints (LEB128, at most 2^53 - 1), lengths and text.
- * Every reader error is FRAME_INVALID, so that bytes from a peer or a disk can never crash a node in another way.
+ * Reads and writes compact binary data: unsigned varints (LEB128, at most 2^53 - 1), lengths and
+ * strings. Readers only throw FRAME_INVALID, so bad data from a peer or a disk cannot crash a node
+ * with an unexpected error.
  */
 import { assert } from '../core/lib/assert.ts';
 import { invalid } from './reader.ts';
 
-/** Bytes of the longest varint: 2^53 - 1 takes 8 groups of 7 bits. */
+/** Maximum length of a varint: 2^53 - 1 takes 8 groups of 7 bits. */
 export const VARINT_BYTES_MAX = 8;
 
 const encoder = new TextEncoder();
@@ -15,7 +16,7 @@ export function utf8(text: string): Uint8Array {
   return encoder.encode(text);
 }
 
-/** Bytes that `value` takes as a varint. */
+/** Returns the length in bytes of `value` encoded as a varint. */
 export function varintLength(value: number): number {
   let length = 1;
   for (let rest = value; rest >= 128; rest = Math.floor(rest / 128)) length += 1;
@@ -42,7 +43,9 @@ export function writeU32(target: Uint8Array, offset: number, value: number): voi
   target[offset + 3] = value >>> 24;
 }
 
-/** Little endian. The caller has checked that 4 bytes are there. */
+/**
+ * Reads a little-endian 32-bit integer. The caller must have checked that 4 bytes are available.
+ */
 export function readU32(source: Uint8Array, offset: number): number {
   return (
     (source[offset]! |
@@ -53,7 +56,7 @@ export function readU32(source: Uint8Array, offset: number): number {
   );
 }
 
-/** Walks over bytes it does not trust. Views it gives out share memory with the source. */
+/** A cursor over untrusted bytes. The views that it returns share memory with the source. */
 export class ByteReader {
   readonly bytes: Uint8Array;
   readonly end: number;
@@ -78,7 +81,7 @@ export class ByteReader {
     return this.bytes[this.position++]!;
   }
 
-  /** Refuses encodings with leading zero groups, so each value has one form only. */
+  /** Reads a varint. Padded encodings are rejected, so each value has exactly one encoding. */
   varint(): number {
     const first = this.u8();
     if (first < 0x80) return first;
@@ -103,7 +106,7 @@ export class ByteReader {
     return value;
   }
 
-  /** A view of the next `length` bytes. */
+  /** Returns a view of the next `length` bytes. */
   take(length: number): Uint8Array {
     if (length > this.remaining) throw invalid('unexpected end of data');
     const start = this.position;
@@ -111,7 +114,7 @@ export class ByteReader {
     return this.bytes.subarray(start, this.position);
   }
 
-  /** A varint length of at most `bytesMax`, then that much UTF-8. */
+  /** Reads a UTF-8 string of at most `bytesMax` bytes, prefixed by its length as a varint. */
   text(bytesMax: number): string {
     const length = this.varint();
     if (length > bytesMax) throw invalid('text is too long');

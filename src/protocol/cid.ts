@@ -1,21 +1,27 @@
-/** Names of blobs: CIDv1 with sha2-256, as text in base32. One content has one name, and one name one spelling. */
+/**
+ * Blob identifiers: CIDv1 with sha2-256, in base32. Each content has exactly one CID, and each CID
+ * has one spelling.
+ */
 import { CID } from 'multiformats/cid';
 import { create } from 'multiformats/hashes/digest';
 import { assert } from '../core/lib/assert.ts';
 import { SkeinError } from '../errors.ts';
 import type { Cid } from '../core/lib/ids.ts';
 
-/** `raw`: the digest is that of the content. `manifest`: that of the encoded manifest. */
+/** For `raw`, the digest covers the content. For `manifest`, it covers the encoded manifest. */
 export type CidKind = 'raw' | 'manifest';
 
-/** Multicodec codes: raw, dag-cbor. */
+/** The multicodec codes of raw and dag-cbor. */
 const CODES: Readonly<Record<CidKind, number>> = { raw: 0x55, manifest: 0x71 };
 const SHA2_256 = 0x12;
 export const DIGEST_BYTES = 32;
 
-/** @param digest sha2-256, 32 bytes. */
+/**
+ * Builds a CID.
+ * @param digest A 32-byte sha2-256 digest.
+ */
 export function cidOf(kind: CidKind, digest: Uint8Array): Cid {
-  // A name that nobody can read would be in the log for ever, and no node could start on it.
+  // An unparsable CID would stay in the log forever and prevent every node from starting.
   assert(
     digest.byteLength === DIGEST_BYTES,
     `cannot build a CID from a digest of ${digest.byteLength} bytes`,
@@ -23,12 +29,17 @@ export function cidOf(kind: CidKind, digest: Uint8Array): Cid {
   return CID.createV1(CODES[kind], create(SHA2_256, digest)).toString() as Cid;
 }
 
-/** Version 1, codec, hash and its length, in base32: 35 bits, of which the last three are the first of the digest. */
+/**
+ * Matches a base32 CID. The prefix encodes the version, codec, hash function and digest length in
+ * 35 bits, of which the last three are the first bits of the digest.
+ */
 const FORM = /^baf(k|y)rei[a-h][a-z2-7]{50}[aeimquy4]$/;
 
 /**
- * Names come with every message about a blob, so their form is looked at without a general parser. Other bases and upper
- * case would be second names of the same file. @returns undefined for anything but a name that `cidOf` gives.
+ * Parses a CID. Every blob message contains one, so this uses a regular expression instead of a
+ * general parser. Other bases and upper case are rejected because they would give the same file a
+ * second name.
+ * @returns undefined for any string that `cidOf` cannot produce.
  */
 export function readCid(
   text: string,

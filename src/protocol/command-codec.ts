@@ -1,4 +1,7 @@
-/** Wire form of log commands. What passes with every module (claims, results) is written by hand, as flat lists of small integers. */
+/**
+ * The wire format of log commands. Claims and results occur once per module, so they are encoded by
+ * hand as flat lists of small integers.
+ */
 import {
   commandShape,
   type Command,
@@ -26,7 +29,7 @@ const shape = commandShape({
     (bytes) => bytes,
     (reader) => reader.bytes(ENTRY_DATA_BYTES_MAX),
   ),
-  // A later version may have appended fields, which are not looked at: the end is not checked.
+  // Do not check for trailing fields, because a later version may have appended some.
   capabilities: byHand(capabilitiesCodec.fields, (reader) => capabilitiesCodec.read(reader.sub())),
   claim: byHand((claim) => runningFields([claim]), readOne),
   claims: byHand(
@@ -57,9 +60,12 @@ export function decodeCommand(bytes: Uint8Array): Command {
   return wholeOf(codec, decodeWire(bytes));
 }
 
-/** Looks at the first bytes only. @returns undefined for a command that this version does not know. */
+/**
+ * Returns the type of an encoded command from its first bytes, or undefined if this version does
+ * not know the type.
+ */
 export function commandType(bytes: Uint8Array): Command['type'] | undefined {
-  // A short list in CBOR, which begins with the type as a small whole number.
+  // A command is a short CBOR array whose first element is the type as a small integer.
   const [, first = 0, second = 0] = bytes;
   return types[first < 24 ? first : second];
 }

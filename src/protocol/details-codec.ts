@@ -1,6 +1,6 @@
 /**
- * What is known of a tree besides its list (`tree-codec.ts`), itself a blob: marks of its files in the order of the list,
- * symbolic links, folders.
+ * Encodes the metadata of a file tree as a separate blob from its file list (`tree-codec.ts`): the
+ * mode and modification time of each file in list order, symlinks and directories.
  */
 import type { BlobFile, BlobFolder, FileMarks, FileTree } from '../core/cell/spec/types.ts';
 import { FILES_COUNT_MAX } from '../core/cell/spec/limits.ts';
@@ -18,16 +18,20 @@ const VERSION = 1;
 const WRITE_STEPS = 20;
 const PATH_STEPS = 5;
 
-/** The mode of a folder that says nothing: everybody may look into it. */
+/** The default mode of a directory, which is readable by all users. */
 const FOLDER_MODE = 0o755;
 
 export interface EncodedDetails {
   readonly bytes: Uint8Array;
-  /** As in `TreeDetails`. */
+  /** The digest of the non-default metadata, as in `TreeDetails`. */
   readonly digest: string;
 }
 
-/** @returns undefined when nothing is known but the list. @throws SkeinError BLOB_TOO_LARGE */
+/**
+ * Encodes the metadata of a tree.
+ * @returns undefined if the tree has none.
+ * @throws SkeinError BLOB_TOO_LARGE
+ */
 export function* encodeDetailsInSlices(
   { files, folders }: FileTree,
   slice: Slice,
@@ -60,7 +64,10 @@ function fieldsOf({ marks, link }: Pick<BlobFile, 'marks' | 'link'>): unknown[] 
   return link === undefined ? fields : [...fields, link];
 }
 
-/** Of what is not as it mostly is: ordinary trees have none, whoever made their list. */
+/**
+ * Hashes only the non-default metadata, so that an ordinary tree has an empty digest regardless of
+ * where it was created.
+ */
 function* digestOf(
   files: readonly BlobFile[],
   folders: readonly BlobFolder[],
@@ -79,7 +86,7 @@ function* digestOf(
       if (filled.has(above)) break;
       filled.add(above);
     }
-    // What a link leads to has its mode where it is.
+    // Ignore the mode of a symlink, because its target has its own entry.
     const mode = link === undefined ? specialMode(executable, marks) : 0;
     if (mode !== undefined) add(path, mode, link);
     if (slice.spent(PATH_STEPS)) yield undefined;
@@ -93,14 +100,18 @@ function* digestOf(
   return special === 0 ? '' : hasher.hex();
 }
 
-/** @param files of the list that it belongs to. @throws SkeinError BLOB_INVALID, in any slice */
+/**
+ * Decodes the metadata of a tree.
+ * @param files The file list that the metadata belongs to.
+ * @throws SkeinError BLOB_INVALID, in any slice.
+ */
 export function* decodeDetailsInSlices(
   bytes: Uint8Array,
   files: readonly BlobFile[],
   slice: Slice,
 ): Generator<undefined, FileTree> {
   try {
-    // What a later version says beyond this is skipped.
+    // Fields appended by a later version are skipped.
     const reader = new SlicedReader(bytes, { found: false });
     const version = reader.fields(1).int();
     if (version !== VERSION) throw invalid(`unsupported version ${version}`);
@@ -121,7 +132,10 @@ export function* decodeDetailsInSlices(
   }
 }
 
-/** All of it can be there at once. */
+/**
+ * Checks that the directories do not conflict with the files or each other, and that all symlink
+ * targets are safe.
+ */
 function* checkFolders(
   files: readonly BlobFile[],
   known: readonly Pick<BlobFile, 'link'>[],

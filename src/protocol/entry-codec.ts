@@ -1,10 +1,10 @@
 /**
- * Log entries as bytes, the same for the write-ahead log and for Append messages.
+ * The binary encoding of log entries, shared by the write-ahead log and Append messages.
  *
  * entry   = kind u8, index varint, term varint, [config: length varint, CBOR], data length varint, data
- * entries = count varint, then each entry; indexes rise by one and terms never fall
+ * entries = count varint, then each entry; indexes are consecutive and terms never decrease
  *
- * `config` is there for kinds genesis and config only, data is empty for noop and config.
+ * `config` is present only for the kinds genesis and config. The data is empty for noop and config.
  */
 import { decode, encode } from 'cborg';
 import { assert } from '../core/lib/assert.ts';
@@ -14,14 +14,19 @@ import { ByteReader, varintLength, writeVarint } from './bytes.ts';
 import { ENTRY_DATA_BYTES_MAX, NAME_LENGTH_MAX } from './limits.ts';
 import { invalid } from './reader.ts';
 
-/** Most bytes of an encoded config: about 10,000 removed members. */
+/** Maximum size of an encoded config, enough for about 10,000 removed members. */
 export const CONFIG_BYTES_MAX = 1024 * 1024;
-/** Most voters, outgoing voters or standbys in one config. The autopilot never asks for more than 7. */
+/**
+ * Maximum number of voters, outgoing voters or standbys in one config. The autopilot never needs
+ * more than 7.
+ */
 export const CONFIG_MEMBERS_MAX = 64;
-/** Fewest bytes of an encoded entry: kind, index, term and data length. */
+/** Minimum size of an encoded entry: kind, index, term and data length. */
 const ENTRY_BYTES_MIN = 4;
 
-/** The position of a kind is its code on disk and on the wire: append only. */
+/**
+ * The position of a kind in this list is its code on disk and on the wire, so only append to it.
+ */
 const kinds: readonly EntryKind[] = ['genesis', 'noop', 'config', 'command'];
 const kindCodes: Readonly<Record<EntryKind, number>> = {
   genesis: 0,
@@ -31,12 +36,12 @@ const kindCodes: Readonly<Record<EntryKind, number>> = {
 };
 
 /**
- * A config is encoded once. Entries are not: they are written straight into the frame or message, and remembering the
- * bytes of a small one costs several times more than writing them again.
+ * Caches encoded configs. Entries are not cached: they are written directly into the frame or
+ * message, and caching a small entry costs several times more than encoding it again.
  */
 const configs = new WeakMap<Config, Uint8Array>();
 
-/** Bytes of one entry. */
+/** Returns the encoded size of one entry. */
 export function entryLength(entry: Entry): number {
   const { index, term, config, data } = entry;
   const head = 1 + varintLength(index) + varintLength(term);
@@ -46,14 +51,17 @@ export function entryLength(entry: Entry): number {
   return head + varintLength(length) + length + body;
 }
 
-/** Bytes that `writeEntries` needs. */
+/** Returns the number of bytes that `writeEntries` will write. */
 export function entriesLength(entries: readonly Entry[]): number {
   let length = varintLength(entries.length);
   for (const entry of entries) length += entryLength(entry);
   return length;
 }
 
-/** Writes the entries at `offset` of a buffer that has `entriesLength` bytes left. @returns the offset after them. */
+/**
+ * Writes the entries at `offset`. The buffer must have `entriesLength` bytes left.
+ * @returns the offset after them.
+ */
 export function writeEntries(
   entries: readonly Entry[],
   target: Uint8Array,
@@ -81,8 +89,9 @@ export function encodeEntries(entries: readonly Entry[]): Uint8Array {
 }
 
 /**
- * The `data` of each entry is a view into `bytes`: the caller gives them away and does not change them.
- * @throws SkeinError FRAME_INVALID for anything but the output of `encodeEntries`.
+ * Decodes a list of entries. The `data` of each entry is a view into `bytes`, so the caller must
+ * not modify them afterwards.
+ * @throws SkeinError FRAME_INVALID if the bytes are not the output of `encodeEntries`.
  */
 export function decodeEntries(bytes: Uint8Array): Entry[] {
   const reader = new ByteReader(bytes);
@@ -91,7 +100,10 @@ export function decodeEntries(bytes: Uint8Array): Entry[] {
   return entries;
 }
 
-/** Reads what `writeEntries` wrote and stops after it. @throws SkeinError FRAME_INVALID */
+/**
+ * Reads the output of `writeEntries` and leaves the reader positioned after it.
+ * @throws SkeinError FRAME_INVALID
+ */
 export function readEntries(reader: ByteReader): Entry[] {
   const count = reader.varint();
   if (count * ENTRY_BYTES_MIN > reader.remaining)
@@ -153,7 +165,10 @@ function hasData(kind: EntryKind): boolean {
   return kind === 'genesis' || kind === 'command';
 }
 
-/** CBOR of [voters, outgoing, standbys, removed]. Shared: not to be changed. */
+/**
+ * Encodes a config as the CBOR array [voters, outgoing, standbys, removed]. The result is cached
+ * and must not be modified.
+ */
 export function encodeConfig(config: Config): Uint8Array {
   const known = configs.get(config);
   if (known !== undefined) return known;

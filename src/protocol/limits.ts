@@ -1,66 +1,83 @@
-/** Every size limit of the wire and of the log. */
+/** Size limits of the wire protocol and the log. */
 import { PARTS_PER_SUBMIT_MAX } from '../core/cell/spec/limits.ts';
 
-/** Encoded command in one log entry; a bigger Submit travels as parts. */
+/** Maximum size of the encoded command in one log entry. A larger Submit is split into parts. */
 export const ENTRY_DATA_BYTES_MAX = 256 * 1024;
-/** Encoded RunSpec, over all its parts. */
+/** Maximum size of an encoded RunSpec, across all its parts. */
 export const SPEC_BYTES_MAX = 64 * 1024 * 1024;
-/** A larger RunSpec is not decoded by the leader and travels as parts, which are applied in slices. */
+/**
+ * The leader does not decode a RunSpec larger than this up front. It is split into parts, which are
+ * applied in slices.
+ */
 export const SUBMIT_WHOLE_BYTES_MAX = 32 * 1024;
-/** One slice of a SubmitPart. */
+/** The payload size of one SubmitPart. */
 export const SUBMIT_PART_BYTES = 192 * 1024;
-/** A run with all its commands and values; `pipeline validate` counts. @limit pipeline */
+/**
+ * Size of a run, including all commands and values; checked by `pipeline validate`. @limit pipeline
+ */
 export const RUN_BYTES_MAX = PARTS_PER_SUBMIT_MAX * SUBMIT_PART_BYTES;
-/** One message on a channel, before framing. */
+/** Maximum size of one message on a channel, before framing. */
 export const MESSAGE_BYTES_MAX = 4 * 1024 * 1024;
-/** One slice of a snapshot on the bulk channel. */
+/** Size of one snapshot chunk on the bulk channel. */
 export const SNAPSHOT_CHUNK_BYTES = 256 * 1024;
-/** A whole snapshot. */
+/** Maximum size of a whole snapshot. */
 export const SNAPSHOT_BYTES_MAX = 1024 * 1024 * 1024;
-/** Troubles in one beacon: those of its node, and what a leader sees of others. */
+/**
+ * Maximum number of node conditions in one beacon, including those that a leader reports about
+ * other nodes.
+ */
 export const TROUBLES_TOLD_MAX = 8;
-/** Merges that one beacon reports. */
+/** Maximum number of merges reported in one beacon. */
 export const MERGES_TOLD_MAX = 2;
-/** Earlier names of a cell that its beacons say, the newest. */
+/** Maximum number of a cell's former IDs in a beacon. The newest are included. */
 export const FORMER_TOLD_MAX = 4;
-/** Beacon on the gossip topic. */
+/** Maximum size of a gossiped beacon. */
 export const BEACON_BYTES_MAX = 8 * 1024;
-/** Ids, names, keys, labels. */
+/** Maximum length of IDs, names, keys and labels. */
 export const NAME_LENGTH_MAX = 256;
-/** Free text in messages: reasons, notes, errors. */
+/** Maximum length of free text in messages, such as reasons, notes and errors. */
 export const TEXT_LENGTH_MAX = 4096;
-/** Command of a `run:` module, environment value, output value (encoded). */
+/** Maximum encoded size of a `run:` command, an environment variable value or an output value. */
 export const VALUE_BYTES_MAX = 128 * 1024;
 export const MODULES_MAX = 100_000;
-/** Items in one list of a message (claims, results, fences, peers). */
+/** Maximum number of items in a list within a message, such as claims, results, fences or peers. */
 export const LIST_LENGTH_MAX = 100_000;
-/** Nesting of JSON values. */
+/** Maximum nesting depth of JSON values. */
 export const JSON_DEPTH_MAX = 32;
-/** Part of a blob that is checked, stored and fetched by itself. Part of every manifest: never to be changed. */
+/**
+ * Size of a chunk, the unit in which blobs are verified, stored and fetched. It is part of every
+ * manifest and must never change.
+ */
 export const BLOB_CHUNK_BYTES = 4 * 1024 * 1024;
-/** One file. @limit files Its manifest still fits into one message. */
+/** Size of one file. @limit files At this size, its manifest still fits into one message. */
 export const BLOB_BYTES_MAX = 102_400 * BLOB_CHUNK_BYTES;
-/** Part of a chunk in one message, so that other blobs and other peers get a turn. */
+/** Maximum part of a chunk sent in one message, so that other blobs and peers are not starved. */
 export const BLOB_PIECE_BYTES = 256 * 1024;
-/** Small blobs that are asked for together. */
+/** Maximum number of small blobs requested in one pack. */
 export const PACK_ASKED_MAX = 256;
-/** Ids and names whose bytes are remembered, since they come again with every message. */
+/** Number of IDs and names whose encodings are cached, because they recur in every message. */
 export const NAMES_REMEMBERED_MAX = 1024;
-/** Small messages share memory of this size until they are sent. */
+/** Size of the buffer that small outgoing messages share until they are sent. */
 export const SLAB_BYTES = 32 * 1024;
-/** The path of a file in an output. @limit files */
+/** Length of a file path in an output. @limit files */
 export const PATH_LENGTH_MAX = 1024;
-/** A list of files, which is read as a whole: 100,000 files with paths of some 500 characters. */
+/**
+ * Maximum size of an encoded file list, which is read whole. It allows 100,000 files with paths of
+ * about 500 characters.
+ */
 export const TREE_BYTES_MAX = 64 * 1024 * 1024;
-/** Programs that nodes are told to look for at a time. */
+/** Maximum number of programs that the leader requests nodes to detect at a time. */
 export const WANTED_TOOLS_MAX = 64;
-/** Caches on one node. @limit files Those that were kept first go first. */
+/** Caches on one node. @limit files The oldest are evicted first. */
 export const CACHES_MAX = 1_000;
-/** Keys of caches that somebody removed, remembered so that a node that was away does not bring them back. */
+/**
+ * Maximum number of tombstones for deleted cache keys. They prevent a node that was offline from
+ * restoring the caches.
+ */
 export const REMOVED_MAX = 1_000;
-/** What is said of a cache besides its key, in characters. */
+/** Maximum length of a cache's description, in characters. */
 export const ABOUT_LENGTH_MAX = 200;
-/** Keys of caches in one message. */
+/** Maximum number of cache keys in one message. */
 export const KEYS_ASKED_MAX = 100;
-/** Blobs in one inventory request. */
+/** Maximum number of blobs in one inventory request. */
 export const INVENTORY_BLOBS_MAX = 256;

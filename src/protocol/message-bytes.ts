@@ -1,15 +1,19 @@
-/** Bytes of a message that soon leaves. */
+/** Encodes short-lived outgoing messages into a shared buffer. */
 import { encode, encodeInto, type EncodeOptions } from 'cborg';
 import { SLAB_BYTES } from './limits.ts';
 
-/** A message that does not fit into what is left of a slab is put together by itself. */
+/**
+ * A new slab is allocated when less than this is left. A message that does not fit into the slab
+ * gets its own buffer.
+ */
 const SLAB_BYTES_LEFT_MIN = 2048;
 
 let slab = new Uint8Array(SLAB_BYTES);
 
 /**
- * Small messages share their memory, since making room for each costs more than writing it: whoever kept one would keep
- * all of them, so what is kept (commands, snapshots) is encoded otherwise.
+ * Encodes a message into the shared slab, because allocating a buffer costs more than encoding a
+ * small message. Retaining the result retains the whole slab, so do not use this for long-lived
+ * data such as commands and snapshots.
  */
 export function encodeMessage(value: unknown, options?: EncodeOptions): Uint8Array {
   if (slab.length < SLAB_BYTES_LEFT_MIN) slab = new Uint8Array(SLAB_BYTES);
@@ -17,7 +21,8 @@ export function encodeMessage(value: unknown, options?: EncodeOptions): Uint8Arr
   try {
     written = encodeInto(value, slab, options).written;
   } catch {
-    // It is too large, or has no form; then this says why.
+    // The value is either too large for the slab or not encodable. In the second case, `encode`
+    // throws the real error.
     return encode(value, options);
   }
   const bytes = slab.subarray(0, written);

@@ -1,9 +1,11 @@
 /**
- * What nodes say to each other besides Raft: sessions and work, clients' requests, snapshots, beacons. Requests carry an
- * id that the answer repeats; there is no other state between messages, so a lost one is simply asked again.
+ * Declares the messages between nodes other than Raft: sessions and work, client requests,
+ * snapshots and beacons. A reply echoes the ID of its request. There is no other state between
+ * messages, so a lost request is simply retried.
  *
- * Types and bytes follow from what is declared here. A new field goes to the end of its message, as `added(…)` with what
- * it means when it is missing; a new message goes to the end of its union, and only to nodes whose level knows it.
+ * Types and encodings are derived from these declarations. Append a new field to its message with
+ * `added(…)`, and define what its absence means. Append a new message to its union, and send it
+ * only to nodes whose level supports it.
  */
 import { replyShape, resultVerdict } from '../core/cell/spec/reply.ts';
 import { ROW_VALUE_LENGTH_MAX, UNABLE_MAX } from '../core/cell/spec/limits.ts';
@@ -74,13 +76,13 @@ function bytes(lengthMax: number): ByHandShape<Uint8Array> {
   );
 }
 
-/** Somebody to dial. */
+/** A peer and the addresses at which to dial it. */
 const contact = struct({ node, addresses });
 
-/** `core/lib/wanted-tool.ts` */
+/** The wire form of `WantedTool` in `core/lib/wanted-tool.ts`. */
 const wantedTool = struct({ name, withVersion: flag });
 
-/** Where to turn instead; node '' when unknown. */
+/** Redirects the sender to the leader. `node` is '' if the leader is unknown. */
 const leaderHint = struct({
   cell: text<CellId | ''>(NAME_LENGTH_MAX),
   node: text<NodeId | ''>(NAME_LENGTH_MAX),
@@ -89,7 +91,7 @@ const leaderHint = struct({
 
 const progressItem = struct({
   fence: count,
-  /** 0 to 1; null = not known. */
+  /** The completed fraction from 0 to 1, or null if unknown. */
   fraction: byHand<number | null>(
     (fraction) => fraction ?? -1,
     (reader) => {
@@ -103,7 +105,10 @@ const progressItem = struct({
 /** Identifies a write, so that a resent copy is applied only once (`core/cell/state/writes.ts`). */
 const write = added(5, name);
 
-/** What a client may ask of the leader. The specification of a `submit` is in `bytes` of the message. */
+/**
+ * The requests that a client can send to the leader. The specification for `submit` is in the
+ * `bytes` of the enclosing message.
+ */
 const clientRequest = union({
   submit: struct({ requestKey: name }),
   cancel: struct({ run: count, reason: longText, write }),
@@ -114,13 +119,19 @@ const clientRequest = union({
     requestKey: name,
     run: count,
     failedOnly: flag,
-    /** Positions of those that are executed again though they succeeded. Whoever asks for some has seen that the leader knows them. */
+    /**
+     * Positions of modules to run again even though they succeeded. A sender that sets this has
+     * checked that the leader supports it.
+     */
     modules: added(0, values(count, LIST_LENGTH_MAX), []),
   }),
   removeRun: struct({ run: count, write }),
-  /** A part of what another cell has, which this one takes in; in `bytes`. */
+  /**
+   * Imports one chunk of another cell's state during a merge. The chunk is in the `bytes` of the
+   * enclosing message.
+   */
   adopt: struct({ cell, key: name }),
-  /** That cell has closed, and this one has all that it had. */
+  /** Reports that the given cell has closed and that this cell has imported all of its state. */
   closed: struct({ cell, write }),
   vouch: struct({ node, by: longText, write }),
   insist: struct({ write }),
@@ -143,11 +154,17 @@ export const workMessage = union({
   }),
   sessionReply: struct({
     id: count,
-    /** 0 = refused; `error` says why, `hint` where to turn. */
+    /**
+     * The new session ID, or 0 if refused. In that case `error` gives the reason and `hint` points
+     * to the leader.
+     */
     session: count,
     error: longText,
     hint: leaderHint,
-    /** Level of the cell, and a version of Skein that understands it; 0 and '' = not known here. */
+    /**
+     * The protocol level of the cell, and a Skein version that supports it. They are 0 and '' if
+     * unknown.
+     */
     level: added(1, count, 0),
     version: added(1, name, ''),
   }),
@@ -155,18 +172,23 @@ export const workMessage = union({
     cell,
     session: count,
     sequence: count,
-    /** Slots offered now: 0 while the node stops. */
+    /** The slots that the node currently offers; 0 while it is stopping. */
     slots: count,
     load: real,
-    /** Of blobs, as it measured it; 0 = not yet. */
+    /** The node's measured download rate for blobs, or 0 if not measured yet. */
     receiveBytesPerSecond: count,
-    /** What it executes, and what it finished and is not yet told to be recorded. */
+    /**
+     * The claims that the node is running, plus finished ones whose results are not yet
+     * acknowledged.
+     */
     running,
-    /** Of those the fences that succeeded and wait for copies of their files. */
+    /**
+     * The fences in `running` that succeeded and are waiting for their artifacts to be replicated.
+     */
     awaitingCopies: added(0, fences, []),
-    /** Of those the fences whose inputs are still being fetched. */
+    /** The fences in `running` whose inputs are still being fetched. */
     fetching: added(0, fences, []),
-    /** What its clock shows, ms since 1970; 0 = it does not say. */
+    /** The node's wall clock in ms since 1970, or 0 if not reported. */
     wall: added(1, count, 0),
     /** How many blobs the node has evicted, deleted or found damaged since it started. */
     lostBlobs: added(5, count),
@@ -175,20 +197,25 @@ export const workMessage = union({
     cell,
     session: count,
     sequence: count,
-    /** False: open a new session. */
+    /**
+     * False if the leader does not know the session, in which case the node must open a new one.
+     */
     known: flag,
-    /** Fences that are not this session's any more. */
+    /** Fences that no longer belong to this session and must be stopped. */
     stop: fences,
     contacts: list(contact, ADDRESSES_MAX),
-    /** What `agreeing` of the `asked` clocks of the cluster show, ms since 1970; 0 = not known. */
+    /**
+     * The wall-clock time in ms since 1970 on which `agreeing` of the `asked` nodes agree, or 0 if
+     * unknown.
+     */
     wall: added(1, count, 0),
     agreeing: added(1, count, 0),
     asked: added(1, count, 0),
-    /** Programs that live runs require: the node looks whether it has them. */
+    /** Programs that active runs require. The node checks whether it has them. */
     tools: added(1, list(wantedTool, WANTED_TOOLS_MAX), []),
-    /** So many of `contacts` vote, the first ones; 0 = not told. */
+    /** The number of voters at the start of `contacts`, or 0 if not reported. */
     voters: added(3, count, 0),
-    /** Runs of the cell. */
+    /** The number of active runs in the cell. `finished` counts the finished ones. */
     live: added(3, count, 0),
     finished: added(3, count, 0),
     /** See `Replication` in `runtime/api.ts`. */
@@ -204,7 +231,10 @@ export const workMessage = union({
       }),
     ),
   }),
-  /** Sent before the first `assign` of a run to this session: the encoded RunSpec, in slices. */
+  /**
+   * One chunk of an encoded RunSpec. The chunks are sent before the session's first `assign` for
+   * that run.
+   */
   runSpec: struct({
     cell,
     run: count,
@@ -221,7 +251,10 @@ export const workMessage = union({
       (reader) => reader.list(readAssign),
     ),
   }),
-  /** `needSpec`: not a refusal, the worker lacks the run's specification. */
+  /**
+   * Returns claims to the leader. With `needSpec`, the worker is not refusing them but is missing
+   * the run's specification.
+   */
   decline: struct({ cell, session: count, claims: running, needSpec: flag }),
   stop: struct({
     cell,
@@ -239,15 +272,20 @@ export const workMessage = union({
   }),
   resultsReply: struct({
     id: count,
-    /** Empty = not recorded here, send again (to `hint`). */
+    /**
+     * One verdict per result. If empty, the results were not recorded and must be resent to `hint`.
+     */
     verdicts: values(resultVerdict, LIST_LENGTH_MAX),
-    /** Where copies can be had, when some of them need more. */
+    /** Nodes that can store replicas, for results whose artifacts need more copies. */
     nodes: values(node, UNABLE_MAX),
     hint: leaderHint,
   }),
-  /** A node wants to go: out of the config first, then its session ends. `handOver`: not before others have what only it has. */
+  /**
+   * Requests to leave the cell: the node is removed from the configuration, then its session ends.
+   * With `handOver`, it first waits until its single-copy artifacts are replicated.
+   */
   leave: struct({ id: count, cell, node, session: count, handOver: flag }),
-  /** `lastCopies`: modules whose files only the node that leaves has. */
+  /** `lastCopies` counts the modules whose artifacts exist only on the leaving node. */
   leaveReply: struct({ id: count, done: flag, lastCopies: count, hint: leaderHint }),
   forward: struct({
     id: count,
@@ -259,11 +297,11 @@ export const workMessage = union({
   }),
   forwardReply: struct({ id: count, reply: orNull(replyShape), hint: leaderHint }),
   read: struct({ id: count, cell, strong: flag, query: name, argument: json }),
-  /** JSON answer, in slices, from the state after entry `index`. */
+  /** One chunk of the JSON reply to `read`, computed from the state after log entry `index`. */
   readReply: struct({
     id: count,
     index: count,
-    /** '' = fine, else an error code with its text in `message`. */
+    /** An error code, described in `message`, or '' on success. */
     code: name,
     message: prose(TEXT_LENGTH_MAX),
     part: count,
@@ -271,25 +309,36 @@ export const workMessage = union({
     bytes: bytes(MESSAGE_BYTES_MAX),
     hint: leaderHint,
   }),
-  /** Ask for events; `after` −1 = from now on. Renewed every few seconds; a subscription ends 30 s after the last. */
+  /**
+   * Subscribes to events; `after` −1 means from now on. The subscriber renews every few seconds,
+   * and the subscription expires 30 s after the last renewal.
+   */
   watch: struct({
     id: count,
     cell,
     run: count,
     after: whole(-1, Number.MAX_SAFE_INTEGER),
-    /** What happens to the cluster, too. */
+    /** Whether to include cluster events too. */
     everything: added(2, flag, false),
   }),
   watchEvents: struct({ id: count, events: jsonList(LIST_LENGTH_MAX), gone: flag }),
-  /** A node's beacon by the straight way, when a connection opens: gossip takes a second to form its mesh. */
+  /**
+   * A node's beacon, sent directly when a connection opens because gossip takes about a second to
+   * form its mesh.
+   */
   beacon: struct({ beacon: bytes(BEACON_BYTES_MAX) }),
-  /** What an execution has got so far. Not answered, but told again where the leader may not have heard it. */
+  /**
+   * Reports a checkpoint of an execution. There is no reply; the worker resends it if the leader
+   * may have missed it.
+   */
   checkpoint: struct({ cell, claim, inputsHash: name, files }),
-  /** How far executions of this session say they are. Lossy: nothing depends on it. */
+  /**
+   * Progress reports for this session's executions. They may be lost, and nothing depends on them.
+   */
   progress: struct({ cell, session: count, items: list(progressItem, LIST_LENGTH_MAX) }),
 });
 
-/** One list with the fields of both. */
+/** Encodes the snapshot's index, term and configuration as one flat list. */
 const snapshotMeta = byHand<SnapshotMeta>(
   ({ index, term, config }) => [
     index,
@@ -317,7 +366,7 @@ export const bulkMessage = union({
     to: member,
     term: count,
     meta: snapshotMeta,
-    /** Section sizes in bytes; all sections one after the other make the stream that `offset` counts in. */
+    /** Section sizes in bytes. `offset` refers to the concatenation of all sections. */
     sections: values(count, LIST_LENGTH_MAX),
     offset: count,
     bytes: bytes(SNAPSHOT_CHUNK_BYTES),
@@ -327,71 +376,86 @@ export const bulkMessage = union({
     from: member,
     to: member,
     index: count,
-    /** Offset wanted next; the total when whole; -1 = not wanted. */
+    /**
+     * The next offset that the receiver needs: the total size once complete, or -1 to decline the
+     * snapshot.
+     */
     next: whole(-1, Number.MAX_SAFE_INTEGER),
   }),
 });
 
-/** `core/cell/state/lineage.ts` */
+/** A former identity of a cell. See `core/cell/state/lineage.ts`. */
 const formerCell = struct({ id: cell, last: count, agreed: count });
 
-/** What a node knows of the cell it is in. Rank of cells (PROTOCOL §7) compares established, generation, createdAt, id. */
+/**
+ * A node's view of its cell. Cells are ranked by `established`, `generation`, `createdAt` and `id`.
+ * See docs/internals/merges.md.
+ */
 const cellSighting = struct({
   id: cell,
   createdAt: real,
   established: flag,
   term: count,
-  /** '' when this node hears no leader. */
+  /** The current leader, or '' if this node is not in contact with one. */
   leader: text<NodeId | ''>(NAME_LENGTH_MAX),
   leaderAddresses: addresses,
-  /** How often it went on without those who had the vote. @default never */
+  /**
+   * The number of times that the cell has continued without its voters after losing quorum.
+   * @default 0
+   */
   generation: added(3, count),
-  /** What it was before, newest last. @default nothing */
+  /**
+   * The cell's former identities, newest last.
+   * @default none
+   */
   former: added(3, list(formerCell, FORMER_TOLD_MAX)),
-  /** The level of the cell. It is missing below level 5. */
+  /** The protocol level of the cell. Absent below level 5. */
   level: added(5, count),
 });
 
-/** `core/lib/trouble.ts`, with the node that has it. */
+/** A node condition (`core/lib/trouble.ts`) and the node that it applies to. */
 const toldTrouble = struct({ node, code: name, text: longText, forMs: count });
 
-/** A merge as one of its two leaders sees it (`runtime/cluster/merge-reports.ts`). */
+/** The status of a merge as seen by one of its two leaders (`runtime/cluster/merge-reports.ts`). */
 const mergeReport = struct({
   from: cell,
   into: cell,
   forMs: count,
   runsLeft: count,
   bytesLeft: count,
-  /** '' while the merge advances. */
+  /** A code for what is blocking the merge, or '' while it is making progress. */
   obstacle: name,
   detail: longText,
 });
 
-/** What is left of a machine, in bytes. */
+/** Memory usage and disk space of a node's host, in bytes. */
 const machineRoom = struct({ memoryUsed: count, diskFree: count, diskTotal: count });
 
-/** The first release refuses a beacon with more fields than it knows, but never looks at the end of the capabilities: all that is new stands there. */
+/**
+ * The wire form of a beacon. New fields go at the end of `capabilities`, because the first release
+ * rejects extra fields in the beacon itself but ignores them there.
+ */
 export const beaconShape = struct({
   clusterName: name,
   node,
   bootId: name,
   name,
   version: name,
-  /** Rises with each beacon of one boot. */
+  /** Increases with each beacon of the same process. */
   sequence: count,
   votes: flag,
   capabilities: unchecked(
     struct({
       ...nodeCapabilities.fields,
       troubles: added(0, list(toldTrouble, TROUBLES_TOLD_MAX), []),
-      /** Missing where it is not known. */
+      /** Absent if the host's resource usage is unknown. */
       room: added(0, machineRoom),
-      /** Missing when there are none. */
+      /** Absent if no merge is in progress. */
       merges: added(5, list(mergeReport, MERGES_TOLD_MAX)),
     }),
   ),
   load: real,
-  /** Of blobs, as it measured it; 0 = not yet. */
+  /** The node's measured download rate for blobs, or 0 if not measured yet. */
   receiveBytesPerSecond: count,
   slotsUsed: real,
   addresses,
@@ -414,10 +478,10 @@ export type ToldTrouble = Infer<typeof toldTrouble>;
 
 type ToldBeacon = Infer<typeof beaconShape>;
 
-/** Gossiped by every node: what a person calls its heartbeat. A hint, never a promise. */
+/** The heartbeat that every node gossips. Its contents are only hints and may be stale. */
 export interface Beacon extends Omit<ToldBeacon, 'capabilities'> {
   readonly capabilities: Capabilities;
-  /** What troubles it, and, said by a leader, what it sees of others. */
+  /** The node's own conditions and, from a leader, those that it observes on other nodes. */
   readonly troubles: readonly ToldTrouble[];
   readonly room?: MachineRoom;
   readonly merges?: readonly MergeReport[];

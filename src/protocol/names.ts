@@ -1,6 +1,7 @@
 /**
- * Ids and names come again with every message. What they look like as bytes, and as texts, is remembered, so that they are
- * neither written nor read letter by letter each time; and who compares two of them compares the same object.
+ * Caches the encoded and decoded forms of IDs and names, which recur in every message. This avoids
+ * converting them character by character each time, and makes comparisons fast because equal names
+ * are the same string object.
  */
 import { Token, Tokenizer, Type, type DecodeOptions } from 'cborg';
 import { NAMES_REMEMBERED_MAX } from './limits.ts';
@@ -10,7 +11,10 @@ const NAME_BYTES_MAX = 96;
 
 const written = new Map<string, Token>();
 
-/** For `typeEncoders` of the package, where all texts are names. */
+/**
+ * A caching string encoder for cborg's `typeEncoders`. Use it only for messages whose strings are
+ * all names.
+ */
 export function nameToken(name: string): Token {
   const known = written.get(name);
   if (known !== undefined) return known;
@@ -20,13 +24,16 @@ export function nameToken(name: string): Token {
   return token;
 }
 
-/** By a hash of some of their bytes; all of them are compared. */
+/**
+ * Decoded tokens, indexed by a hash of a few of their bytes. A hit is confirmed by comparing all
+ * bytes.
+ */
 const read: (Token | undefined)[] = Array.from({ length: NAMES_REMEMBERED_MAX }, () => undefined);
 
-/** Reads as the package does, but for short texts that it has read before. */
+/** A cborg tokenizer that reuses the tokens of short strings that it has decoded before. */
 export class NameTokenizer extends Tokenizer {
   constructor(bytes: Uint8Array, options: DecodeOptions) {
-    // Never a Buffer: byte strings would come as Buffers, too.
+    // Convert a Buffer to a plain Uint8Array, or byte strings would be decoded as Buffers too.
     super(
       bytes.constructor === Uint8Array
         ? bytes
@@ -38,7 +45,7 @@ export class NameTokenizer extends Tokenizer {
   override next(): Token {
     const { data, _pos: start } = this;
     const head = data[start] as number;
-    // A text whose length is in its first byte, or in the one after it.
+    // Match a CBOR string whose length is in the initial byte or the byte after it.
     const from = head > 0x60 && head < 0x78 ? start + 1 : head === 0x78 ? start + 2 : 0;
     if (from === 0) return super.next();
     const length = from === start + 1 ? head - 0x60 : (data[start + 1] as number);
@@ -71,7 +78,10 @@ function slotOf(data: Uint8Array, from: number, length: number): number {
   return sum % NAMES_REMEMBERED_MAX;
 }
 
-/** Only a text of ASCII is as long as its bytes. */
+/**
+ * Compares a string with its UTF-8 bytes. Only ASCII strings can match, because others are shorter
+ * than their encoding.
+ */
 function isSame(text: string, data: Uint8Array, from: number, length: number): boolean {
   if (text.length !== length) return false;
   for (let i = 0; i < length; i += 1) if (text.charCodeAt(i) !== data[from + i]) return false;

@@ -1,8 +1,11 @@
-/** Many small files in one run of bytes: each as four bytes with its length (big-endian), then its bytes. */
+/** A pack is a sequence of small files, each prefixed by its length as four big-endian bytes. */
 import { invalid } from './reader.ts';
 
 export const PACK_HEAD_BYTES = 4;
-/** In the place of a file that was asked for: it is not here, or is here and goes into no pack. In the place of its length: the highest numbers. */
+/**
+ * Placeholders for a requested file that the node does not have or that is too large for a pack.
+ * They are encoded as the highest length values.
+ */
 const gaps = ['absent', 'large'] as const;
 const GAP = 0xffff_ffff;
 
@@ -31,7 +34,11 @@ export function encodePack(files: readonly PackedFile[]): Uint8Array {
   return pack;
 }
 
-/** @returns views into the pack. @throws SkeinError FRAME_INVALID */
+/**
+ * Splits a pack into its files.
+ * @returns views into the pack.
+ * @throws SkeinError FRAME_INVALID
+ */
 export function decodePack(pack: Uint8Array): PackedFile[] {
   const files: PackedFile[] = [];
   const view = new DataView(pack.buffer, pack.byteOffset, pack.byteLength);

@@ -1,6 +1,7 @@
 /**
- * A piece of a blob, as a message: a head of fixed form, then its bytes, as they are or compressed with zstd. All other
- * messages are CBOR; this one is nearly all bytes, and CBOR would copy them once more on either side.
+ * A message that carries a piece of a blob: a fixed header followed by raw or zstd-compressed
+ * bytes. Unlike the other blob messages it is not CBOR, which would copy the payload once more on
+ * each side.
  */
 import { BLOB_PIECE_BYTES, MESSAGE_BYTES_MAX } from './limits.ts';
 import { invalid } from './reader.ts';
@@ -8,22 +9,22 @@ import { invalid } from './reader.ts';
 export interface Piece {
   readonly type: 'piece';
   readonly id: number;
-  /** Of its first byte in the answer, as it is when nothing is compressed; so is `total`. */
+  /** The offset of this piece in the response. Like `total`, it counts uncompressed bytes. */
   readonly offset: number;
-  /** Bytes of all pieces of this answer. */
+  /** The total size of all pieces in the response. */
   readonly total: number;
-  /** A view into the message: whoever keeps them copies them. */
+  /** A view into the message. Copy it to keep it beyond the current call. */
   readonly bytes: Uint8Array;
-  /** They are compressed, and so many when they are not; null = they are as they are. */
+  /** The uncompressed size if `bytes` is compressed, otherwise null. */
   readonly rawBytes: number | null;
 }
 
-/** Neither begins a message in CBOR: one is the end of a list without a length there, the other means nothing. */
+/** Marker bytes that cannot start a CBOR message: 0xff is the break code and 0xfe is reserved. */
 const MARK = 0xff;
 const MARK_COMPRESSED = 0xfe;
-/** Mark, id, offset, total. */
+/** The header consists of the marker, ID, offset and total. */
 const HEAD_BYTES = 1 + 8 + 4 + 4;
-/** And how many bytes come out. */
+/** The header of a compressed piece also has the uncompressed size. */
 const COMPRESSED_HEAD_BYTES = HEAD_BYTES + 4;
 
 export function isPiece(message: Uint8Array): boolean {
@@ -64,7 +65,8 @@ export function decodePiece(message: Uint8Array): Piece {
     throw invalid(
       `a compressed piece expands to ${rawBytes} bytes, which exceeds the limit of ${BLOB_PIECE_BYTES}`,
     );
-  // Who compresses sends what became less: so nothing costs more to read than its bytes would.
+  // Senders only compress when that saves space, so a compressed piece never costs more to read
+  // than its raw bytes.
   if (rawBytes !== null && bytes.byteLength >= rawBytes)
     throw invalid(
       `a compressed piece of ${bytes.byteLength} bytes is not smaller than its original ${rawBytes} bytes`,

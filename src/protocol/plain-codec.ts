@@ -1,4 +1,4 @@
-/** Bytes of the plain form (src/core/lib/plain.ts), for snapshot sections. */
+/** Converts the encoded form of snapshot sections (src/core/lib/plain.ts) to and from CBOR. */
 import { decode, encode } from 'cborg';
 import type { Plain } from '../core/lib/plain.ts';
 import type { Slice } from '../core/lib/slice.ts';
@@ -9,11 +9,18 @@ export function encodePlain(plain: Plain): Uint8Array {
   return encode(plain);
 }
 
-/** A list that is longer is encoded item by item, and so is what holds one: a section of a snapshot holds two at its second level. */
+/**
+ * Longer lists are encoded incrementally, as are the outer LEVELS of nesting. A snapshot section
+ * has two long lists at its second level.
+ */
 const ITEMS_AT_ONCE = 100;
 const LEVELS = 2;
 
-/** The same bytes, in slices. @param wrappers how many lists enclose the snapshot section, if it is part of something else. */
+/**
+ * Produces the same bytes as `encodePlain`, in slices.
+ * @param wrappers The number of lists that enclose the snapshot section, if it is nested in another
+ * value.
+ */
 export function* encodePlainInSlices(
   plain: Plain,
   slice: Slice,
@@ -40,7 +47,10 @@ function* write(
   }
 }
 
-/** Maps and tags never occur in the plain form and are refused. @throws SkeinError FRAME_INVALID */
+/**
+ * Decodes a snapshot section. CBOR maps and tags never occur in one and are rejected.
+ * @throws SkeinError FRAME_INVALID
+ */
 export function decodePlain(bytes: Uint8Array): Plain {
   let value: unknown;
   try {

@@ -1,8 +1,8 @@
 /**
- * Wire form of Raft messages. Each carries its cell, its sender and the member it is meant for.
+ * The wire format of Raft messages. Each carries its cell, sender and recipient.
  *
- * By hand, unlike other messages (`messages.ts`): every commit takes an Append and its reply for each member, and a codec
- * made of a declaration needs a fifth to two thirds more time for them.
+ * This codec is hand-written, unlike those in `messages.ts`. Every commit needs an Append and a
+ * reply per member, and a derived codec takes 20 to 67 % longer for them.
  */
 import type { CellId, MemberId, NodeId } from '../core/lib/ids.ts';
 import type { RaftMessage } from '../core/raft/types.ts';
@@ -12,7 +12,9 @@ import { decodeEntries, encodeEntries } from './entry-codec.ts';
 import { MESSAGE_BYTES_MAX } from './limits.ts';
 import { decodeMessage, type Reader } from './reader.ts';
 
-/** All texts of a Raft message are names, and its other numbers are times, which no shorter form holds. */
+/**
+ * All strings in a Raft message are names, and all non-integer numbers are times that need 64 bits.
+ */
 const namesOnly = { float64: true, typeEncoders: { string: nameToken } };
 
 export interface RaftEnvelope {
@@ -36,12 +38,13 @@ const code = Object.fromEntries(types.map((type, index) => [type, index])) as Re
   number
 >;
 
-/** From this level on a member may be named by its disk alone, as `/disk`. */
+/** From this protocol level on, a member ID may be abbreviated to its storage ID, as `/disk`. */
 const DISK_ALONE_LEVEL = 3;
 
 /**
- * The connection says which nodes speak, and their ids would be half of each heartbeat.
- * @param level of both nodes.
+ * Strips the node IDs from the sender and recipient. The connection already identifies them, and
+ * they would make up half of each heartbeat.
+ * @param level The protocol level that both nodes support.
  */
 export function withoutNodes(envelope: RaftEnvelope, level: number): RaftEnvelope {
   if (level < DISK_ALONE_LEVEL) return envelope;
@@ -49,7 +52,10 @@ export function withoutNodes(envelope: RaftEnvelope, level: number): RaftEnvelop
   return { cell, from: diskOf(from), to: diskOf(to), message };
 }
 
-/** Undoes `withoutNodes` for what came from `sender` to `receiver`; members that are named in full stay as they are. */
+/**
+ * Reverses `withoutNodes` for a message from `sender` to `receiver`. Full member IDs are left
+ * unchanged.
+ */
 export function withNodes(envelope: RaftEnvelope, sender: NodeId, receiver: NodeId): RaftEnvelope {
   const { cell, from, to, message } = envelope;
   return { cell, from: onNode(sender, from), to: onNode(receiver, to), message };

@@ -1,7 +1,8 @@
 /**
- * Reading of decoded CBOR, field by field, with a check at each: bytes from a peer never reach the rest of the node
- * before their form is known. Messages are positional arrays (a map costs eight times as much); records are flat
- * key-value lists, so that no key of a peer can touch a prototype.
+ * Reads decoded CBOR field by field and validates each one, so that unchecked data from a peer
+ * never reaches the rest of the node. Messages are positional arrays, because a map costs eight
+ * times as much. Records are flat key-value lists, so that a peer's keys cannot pollute a
+ * prototype.
  */
 import { decode, encode } from 'cborg';
 import { SkeinError } from '../errors.ts';
@@ -19,24 +20,28 @@ export function encodeWire(value: unknown): Uint8Array {
   return encode(value);
 }
 
-/** Notes that a record had more fields than this version knows. */
+/** Records whether the data had more fields than this version knows. */
 export interface Surplus {
   found: boolean;
 }
 
 /**
- * As `decodeWire`, of what may come from a later version: fields that it appended, to the message or to a record in it,
- * are skipped.
+ * Like `decodeWire`, but skips fields that a later version has appended to the message or to a
+ * nested record.
  * @throws SkeinError FRAME_INVALID
  */
 export function decodeMessage(bytes: Uint8Array): Reader {
   return decodeWire(bytes, nobodyAsks);
 }
 
-/** Whether there was any makes no difference for a message. */
+/** A shared flag that is never read, because messages ignore extra fields. */
 const nobodyAsks: Surplus = { found: false };
 
-/** @param surplus undefined: a record with too many fields is refused. @throws SkeinError FRAME_INVALID */
+/**
+ * Decodes a CBOR array.
+ * @param surplus If undefined, records with extra fields are rejected.
+ * @throws SkeinError FRAME_INVALID
+ */
 export function decodeWire(bytes: Uint8Array, surplus?: Surplus): Reader {
   let value: unknown;
   try {
@@ -47,13 +52,16 @@ export function decodeWire(bytes: Uint8Array, surplus?: Surplus): Reader {
   return new Reader(value, surplus);
 }
 
-/** A cursor over one positional array. Every method throws SkeinError FRAME_INVALID when the next field does not fit. */
+/**
+ * A cursor over one positional array. Every method throws SkeinError FRAME_INVALID if the next
+ * field is missing or invalid.
+ */
 export class Reader {
   readonly #fields: readonly unknown[];
   readonly #surplus: Surplus | undefined;
   #position = 0;
 
-  /** @param surplus as for `decodeWire`. */
+  /** @param surplus If undefined, records with extra fields are rejected. */
   constructor(value: unknown, surplus?: Surplus) {
     if (!Array.isArray(value)) throw invalid('expected a list');
     this.#fields = value;
@@ -73,7 +81,7 @@ export class Reader {
     return invalid(`field ${this.#position - 1} is not ${expected}`);
   }
 
-  /** Non-negative safe integer. */
+  /** Reads a non-negative safe integer. */
   int(): number {
     const value = this.#next();
     if (typeof value !== 'number' || !Number.isSafeInteger(value) || value < 0)
@@ -89,7 +97,7 @@ export class Reader {
     return value;
   }
 
-  /** Finite number. */
+  /** Reads a finite number. */
   number(): number {
     const value = this.#next();
     if (typeof value !== 'number' || !Number.isFinite(value)) throw this.#fail('a finite number');
@@ -145,7 +153,7 @@ export class Reader {
     return this.sub().rest(countMax, lengthMax);
   }
 
-  /** What is left is texts. */
+  /** Reads all remaining fields as strings. */
   rest(countMax: number, lengthMax = NAME_LENGTH_MAX): string[] {
     if (this.remaining > countMax) throw this.#fail(`a list of at most ${countMax} items`);
     const out: string[] = [];
@@ -168,7 +176,7 @@ export class Reader {
     return new Reader(value, this.#surplus);
   }
 
-  /** `null` or a list. */
+  /** Reads a nullable nested list. */
   maybe<T>(item: (reader: Reader) => T): T | null {
     const value = this.#next();
     return value === null ? null : item(new Reader(value, this.#surplus));
@@ -214,7 +222,10 @@ function toJson(value: unknown, depth: number): Json {
   throw invalid('a value is not JSON');
 }
 
-/** A flat key-value list, the wire form of a record, sorted: equal records have equal bytes. */
+/**
+ * Encodes a record as a flat key-value list. The keys are sorted so that equal records have equal
+ * bytes.
+ */
 export function flat<T>(
   record: Readonly<Record<string, T>>,
   value: (item: T) => unknown = (item) => item,

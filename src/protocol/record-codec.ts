@@ -1,4 +1,7 @@
-/** Wire form of declared records (`src/records`): positional lists, words as their numbers. */
+/**
+ * Derives wire codecs from record declarations (`src/records`). Records become positional lists,
+ * and enum values become their indexes.
+ */
 import {
   positional,
   wholeOf,
@@ -12,17 +15,22 @@ import { flat, invalid, type Reader } from './reader.ts';
 
 export type RecordCodec<T> = Positional<T, Reader>;
 
-/** Of what a run is made of. Its bounds are not those of the wire: whoever checks it refuses by name what is over them. */
+/**
+ * Returns a codec for a part of a run specification. It applies only the general wire limits, so
+ * that later validation can report a violation of the declared limits by field name.
+ */
 export function codecOf<S extends FieldsShape>(shape: S): RecordCodec<Infer<S>> {
   return positional(specForm, shape, '');
 }
 
-/** Of what nodes say to each other. What is over the bounds of the declaration is refused here. */
+/**
+ * Returns a codec for a message between nodes. It rejects values that exceed the declared limits.
+ */
 export function messageCodecOf<S extends FieldsShape>(shape: S): RecordCodec<Infer<S>> {
   return positional(messageForm, shape, '');
 }
 
-/** For what is irregular, or passes too often for a walk along a declaration. */
+/** Declares a field with a hand-written codec, for irregular formats and hot paths. */
 export function byHand<T>(
   write: (value: T) => unknown,
   read: (reader: Reader) => T,
@@ -30,14 +38,17 @@ export function byHand<T>(
   return { kind: 'byHand', write, read };
 }
 
-/** A record whose bounds somebody else checks, who can say by name what is over them. */
+/**
+ * Wraps a record whose declared limits are validated elsewhere, where a violation can be reported
+ * by field name.
+ */
 export function unchecked<S extends FieldsShape>(record: S): ByHandShape<Infer<S>> {
   const codec = codecOf(record);
   return { ...byHand(codec.fields, (reader) => wholeOf(codec, reader.sub())), record };
 }
 
 interface Bounds {
-  /** The greatest whole number. */
+  /** Maps the declared maximum of an integer to the maximum that the codec enforces. */
   readonly value: (max: number) => number;
   readonly length: (max: number) => number;
   readonly count: (max: number) => number;
@@ -96,7 +107,10 @@ function formWithin(bounds: Bounds): Form<Reader> {
   };
 }
 
-/** Whole numbers on the wire are not negative: those that may be are written from their least value on. */
+/**
+ * Returns the codec of a number. Integers on the wire are non-negative, so a field that can be
+ * negative is encoded as an offset from its minimum.
+ */
 function numberItem({ whole, min }: NumberShape, max: number): Item<Reader> {
   if (!whole) return { write: same, read: (reader) => reader.number() };
   const least = Math.min(0, min);

@@ -1,15 +1,19 @@
-/** Reading of long lists in slices, so that a specification of 100,000 modules does not hold up all else. */
+/**
+ * Decodes long lists in slices, so that a specification of 100,000 modules does not block the event
+ * loop.
+ */
 import type { Slice } from '../core/lib/slice.ts';
 import { Reader, invalid, type Surplus } from './reader.ts';
 import { CborCursor } from './wire-cbor.ts';
 
-/** Steps (`Slice`) for an item of a list, and bytes of it that cost one more. */
+/** A list item costs ITEM_STEPS `Slice` steps, plus one per BYTES_PER_STEP bytes. */
 const ITEM_STEPS = 20;
 const BYTES_PER_STEP = 2;
 
 /**
- * One positional array whose long lists are decoded in slices. Takes exactly what `decodeMessage` takes.
- * Every method throws SkeinError FRAME_INVALID when the next field does not fit.
+ * Reads a positional array whose long lists are decoded in slices. It accepts exactly the same
+ * input as `decodeMessage`. Every method throws SkeinError FRAME_INVALID if the next field is
+ * missing or invalid.
  */
 export class SlicedReader {
   readonly #cursor: CborCursor;
@@ -22,7 +26,7 @@ export class SlicedReader {
     this.#remaining = this.#cursor.list();
   }
 
-  /** The next fields, as many as `count`, decoded at once. */
+  /** Decodes the next `count` fields at once. */
   fields(count: number): Reader {
     if (this.#remaining < count)
       throw invalid(`a list is missing ${count - this.#remaining} fields`);
@@ -33,7 +37,7 @@ export class SlicedReader {
     );
   }
 
-  /** As `fields`, or as many as there are. */
+  /** Decodes up to `countMax` fields, or fewer if the array ends. */
   upTo(countMax: number): Reader {
     return this.fields(Math.min(countMax, this.#remaining));
   }

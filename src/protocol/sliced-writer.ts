@@ -1,10 +1,13 @@
-/** Writing of long lists in slices: the same bytes as `encodeWire` of the whole, without holding up all else. */
+/**
+ * Encodes long lists in slices. The output is identical to that of `encodeWire`, but encoding does
+ * not block the event loop.
+ */
 import type { Slice } from '../core/lib/slice.ts';
 import { encodeWire } from './reader.ts';
 
-/** Items that are encoded at once. */
+/** Number of items encoded at once. */
 const BATCH_ITEMS = 100;
-/** Bytes that are encoded, or copied, in one step (`Slice`). */
+/** Number of bytes encoded or copied per `Slice` step. */
 const ENCODED_PER_STEP = 2;
 const COPIED_PER_STEP = 64;
 
@@ -12,19 +15,26 @@ export class SlicedWriter {
   readonly #pieces: Uint8Array[] = [];
   #length = 0;
 
-  /** One item of the list that was begun last. @returns the steps that it took. */
+  /**
+   * Writes one item of the current list.
+   * @returns its cost in `Slice` steps.
+   */
   value(item: unknown): number {
     const encoded = encodeWire(item);
     this.#add(encoded);
     return encoded.length / ENCODED_PER_STEP;
   }
 
-  /** A list of so many items begins: they come next. */
+  /** Starts a list of `length` items, which the caller must write next. */
   list(length: number): void {
     this.#add(listHead(length));
   }
 
-  /** A whole list. @param make the wire form of item `i`. @param steps that making one takes. */
+  /**
+   * Writes a whole list.
+   * @param make Returns the wire form of item `i`.
+   * @param steps The cost of one call to `make`.
+   */
   *items(
     length: number,
     make: (i: number) => unknown,

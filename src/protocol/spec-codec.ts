@@ -1,6 +1,6 @@
 /**
- * Wire form of what a run is made of. A run of 10,000 equal modules must not repeat what they share: everything but
- * name and needs is interned in a table of templates.
+ * The wire format of a run specification. All module fields except the name and `needs` are
+ * interned in a table of templates, so that a run of 10,000 similar modules does not repeat them.
  */
 import type {
   Beginning,
@@ -39,18 +39,22 @@ export const capabilitiesCodec = codecOf(nodeCapabilities);
 
 const encodedSpecs = new WeakMap<RunSpec, Uint8Array>();
 
-/** Steps (`Slice`) for the wire form of a module. */
+/** Cost of encoding one module, in `Slice` steps. */
 const MODULE_STEPS = 40;
 
 /**
- * Encoded once per spec object. Equal specifications have equal bytes, in whatever order their records are: replicas keep
- * these of finished runs, and one that was restored from a snapshot has its records in another order than one that was not.
+ * Encodes a specification, caching the result per object. Equal specifications produce equal bytes
+ * regardless of key order. This matters because replicas keep these bytes for finished runs, and
+ * restoring from a snapshot changes the key order.
  */
 export function encodeSpec(spec: RunSpec): Uint8Array {
   return encodedSpecs.get(spec) ?? drained((slice) => encodeSpecInSlices(spec, slice));
 }
 
-/** A specification that was encoded elsewhere, with what a node looks at before it hands it to the leader: the files that it brings. */
+/**
+ * An already encoded specification, with the file references that a node checks before forwarding
+ * it to the leader.
+ */
 export interface EncodedSpec {
   readonly bytes: Uint8Array;
   readonly params: RunSpec['params'];
@@ -75,7 +79,8 @@ export function* encodeSpecInSlices(spec: RunSpec, slice: Slice): Generator<unde
   const numbers = new Int32Array(spec.modules.length);
   for (const [index, module] of spec.modules.entries()) {
     const fields = template.fields(module);
-    // The wire sorts the keys of what a list holds.
+    // The encoder sorts the map keys in `foreach` list values, so the template key must sort them
+    // too.
     const key = module.foreach?.source.type === 'list' ? jsonText(fields) : JSON.stringify(fields);
     let number = templates.get(key);
     if (number === undefined) {
@@ -110,7 +115,7 @@ export function* encodeSpecInSlices(spec: RunSpec, slice: Slice): Generator<unde
   return bytes;
 }
 
-/** Bundles that lie in the log. */
+/** Returns the bundles that are stored inline in the log, as opposed to blobs. */
 function textsOf(bundles: RunSpec['bundles']): Record<string, string> {
   return Object.fromEntries(
     Object.entries(bundles).filter(
@@ -149,10 +154,11 @@ export function* decodeSpecInSlices(
     modules,
     ...rest,
   };
-  // The reducer sees to the rest of a FilesRef; what a name is, it does not know.
+  // The reducer validates the rest of a FilesRef, but it cannot parse CIDs.
   for (const { cid } of submittedFiles(params).values())
     if (readCid(cid) === undefined) throw invalid(`${JSON.stringify(cid)} is not a valid CID`);
-  // With the fields of a later version they are not the bytes of this specification, and must not come into the log.
+  // Do not cache bytes with unknown fields from a later version. They do not match the decoded
+  // specification and must not enter the log.
   if (!surplus.found) encodedSpecs.set(spec, bytes);
   return spec;
 }
@@ -167,7 +173,7 @@ function readModule(fields: Reader, templates: readonly ModuleTemplate[]): Modul
   return { name, needs, ...shared };
 }
 
-/** Most results of small modules are `ok` and nothing else: they take eight bytes or so. */
+/** Encodes an outcome. Most small modules report only success, which takes about eight bytes. */
 export function outcomeFields(outcome: Outcome): unknown[] {
   const { ok, values, error, exitCode, tail, startedAt, durationMs } = outcome;
   const { files, log, digests, beginning, names, remark, memoryUsed } = outcome;

@@ -1,4 +1,7 @@
-/** A list of files with paths, itself a blob: what several files of one output are named by. */
+/**
+ * Encodes a list of files with their paths as a blob. Its CID identifies an output that consists of
+ * several files.
+ */
 import type { BlobFile } from '../core/cell/spec/types.ts';
 import { drained, type Slice } from '../core/lib/slice.ts';
 import { SkeinError } from '../errors.ts';
@@ -11,7 +14,7 @@ import { SlicedWriter } from './sliced-writer.ts';
 
 const VERSION = 1;
 
-/** Steps (`Slice`) for a file of a list: to write it, and to look whether its path fits the others. */
+/** Cost per file, in `Slice` steps, of encoding it and of checking its path. */
 const WRITE_STEPS = 20;
 const PATH_STEPS = 5;
 
@@ -19,12 +22,15 @@ export function byPath(a: { readonly path: string }, b: { readonly path: string 
   return a.path < b.path ? -1 : 1;
 }
 
-/** Sorted by path, so that the same files have the same name. @throws SkeinError BLOB_TOO_LARGE, BLOB_INVALID for a path that no list can hold */
+/**
+ * Encodes a file list sorted by path, so that the same files always have the same CID.
+ * @throws SkeinError BLOB_TOO_LARGE, or BLOB_INVALID for an unsafe path.
+ */
 export function encodeTree(files: readonly BlobFile[]): Uint8Array {
   return drained((slice) => encodeTreeInSlices(files, slice));
 }
 
-/** @throws as `encodeTree`, in any slice. */
+/** @throws The same errors as `encodeTree`, in any slice. */
 export function* encodeTreeInSlices(
   files: readonly BlobFile[],
   slice: Slice,
@@ -67,7 +73,8 @@ export function* decodeTreeInSlices(
   slice: Slice,
 ): Generator<undefined, BlobFile[]> {
   try {
-    // What a later version says of a file beyond this is skipped: the files are there all the same.
+    // File fields appended by a later version are skipped, because the files are usable without
+    // them.
     const reader = new SlicedReader(bytes, { found: false });
     const version = reader.fields(1).int();
     if (version !== VERSION) throw invalid(`unsupported version ${version}`);
@@ -85,7 +92,7 @@ export function* decodeTreeInSlices(
   }
 }
 
-/** Files that can all be there at once. */
+/** Checks that no path is duplicated or used as both a file and a directory. */
 function* checkPaths(files: readonly BlobFile[], slice: Slice): Generator<undefined, void> {
   const paths = new Set<string>();
   for (const { path } of files) {
@@ -117,7 +124,10 @@ function readFile(reader: Reader): BlobFile {
   return file;
 }
 
-/** Relative, and nowhere above where it starts: whoever made it, it cannot name another place. */
+/**
+ * Whether a path is relative and cannot escape its base directory, even if it comes from an
+ * untrusted source.
+ */
 export function isSafePath(path: string): boolean {
   if (
     path === '' ||
@@ -130,12 +140,13 @@ export function isSafePath(path: string): boolean {
   return path.split('/').every((part) => part !== '' && part !== '.' && part !== '..');
 }
 
-/** Names of devices, with any extension, in any folder. */
+/** Windows device names, which are reserved with any extension and in any directory. */
 const DEVICES = /^(con|prn|aux|nul|conin\$|conout\$|com[0-9¹²³]|lpt[0-9¹²³])(\.|$)/i;
 
 /**
- * A path that is sound may still be none on Windows: it would name a device, a stream of another file, or nothing at all.
- * It stays a path of an output, since other machines have no trouble with it. @returns why, or ''.
+ * Returns why a safe path is invalid on Windows, or '' if it is valid. It might name a device or an
+ * alternate data stream, or contain forbidden characters. Outputs may still use such paths, because
+ * other platforms accept them.
  */
 export function windowsProblem(path: string): string {
   for (const part of path.split('/')) {
@@ -150,7 +161,10 @@ export function windowsProblem(path: string): string {
   return '';
 }
 
-/** Paths that differ only in case are one file there. @returns the second of two such paths, or ''. */
+/**
+ * Finds two paths that differ only in case and so collide on Windows.
+ * @returns the second one, or '' if there is no collision.
+ */
 export function sameOnWindows(paths: Iterable<string>): string {
   const seen = new Set<string>();
   for (const path of paths) {

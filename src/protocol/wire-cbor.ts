@@ -1,8 +1,11 @@
-/** CBOR as the wire takes it, whole or item by item. */
+/** The CBOR decoding options of the wire protocol, and an incremental decoder. */
 import { tokensToObject, Tokenizer, type DecodeOptions } from 'cborg';
 import { SkeinError } from '../errors.ts';
 
-/** Maps come as `Map`, so that no key of a peer can touch a prototype. No numbers that are not exact. */
+/**
+ * Maps are decoded as `Map`, so that a peer's keys cannot pollute a prototype. Integers outside the
+ * safe range are rejected.
+ */
 export const wireCbor: DecodeOptions = {
   useMaps: true,
   rejectDuplicateMapKeys: true,
@@ -11,12 +14,15 @@ export const wireCbor: DecodeOptions = {
   allowBigInt: false,
 };
 
-/** Reads one item after the other. Takes exactly what `decode` of cborg takes. Every method throws SkeinError FRAME_INVALID. */
+/**
+ * Decodes CBOR one item at a time. It accepts exactly the same input as cborg's `decode`. Every
+ * method throws SkeinError FRAME_INVALID on bad input.
+ */
 export class CborCursor {
   readonly #tokens: Tokenizer;
 
   constructor(bytes: Uint8Array) {
-    // Never a Buffer: byte strings would come as Buffers, too.
+    // Convert a Buffer to a plain Uint8Array, or byte strings would be decoded as Buffers too.
     this.#tokens = new Tokenizer(
       new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength),
       wireCbor,
@@ -31,16 +37,19 @@ export class CborCursor {
     return this.#tokens.done();
   }
 
-  /** The next item, whole. */
+  /** Decodes the next complete item. */
   value(): unknown {
     const value: unknown = cbor(() => tokensToObject(this.#tokens, wireCbor));
-    // One of two marks of the package: nothing is left, or a break without a beginning.
+    // cborg returns a symbol at the end of the input or for an unmatched break code.
     if (typeof value === 'symbol')
       throw new SkeinError('FRAME_INVALID', 'not CBOR: unexpected end of data');
     return value;
   }
 
-  /** The next item is a list, whose items come next. @returns how many they are. */
+  /**
+   * Reads the header of a list, whose items follow.
+   * @returns the number of items.
+   */
   list(): number {
     const { type, value } = cbor(() => this.#tokens.next());
     if (type.name !== 'array') throw new SkeinError('FRAME_INVALID', 'expected a list');

@@ -1,4 +1,4 @@
-/** Bytes of the messages on the work channel. */
+/** The codec for messages on the work channel. */
 import { LEVEL } from '../core/cell/spec/level.ts';
 import { atLevel } from '../records/level.ts';
 import {
@@ -14,10 +14,13 @@ import { messageCodecOf } from './record-codec.ts';
 import { wholeOf } from '../records/positional.ts';
 
 const codec = messageCodecOf(workMessage);
-/** By level, for nodes of all earlier ones. */
+/** One downgrade function for each earlier protocol level. */
 const known = Array.from({ length: LEVEL }, (_, level) => atLevel(workMessage, level));
 
-/** @param level of the node that gets it (`Transport.levelOf`): it is sent no field that it would refuse. */
+/**
+ * Encodes a message without the fields that the recipient would reject.
+ * @param level The recipient's protocol level (`Transport.levelOf`).
+ */
 export function encodeWork(message: WorkMessage, level: number): Uint8Array {
   const keyed = level >= 5 ? message : withoutIdempotencyKeys(message);
   const latest = level >= 3 ? keyed : beforeLevel3(keyed);

@@ -1,28 +1,28 @@
 /**
- * What a node offers to modules. It tells so when it opens a session, and in its beacons. A new field is added at the end,
- * as `added(…)`, and found out in `src/io/capabilities`.
+ * The capabilities of a node, which it reports in its beacons and when it opens a session. To add a
+ * field, append it with `added(…)` and detect it in `src/io/capabilities`.
  */
 import * as limits from './limits.ts';
 import { struct, text, textMap, values, whole, type Infer } from './shape.ts';
 
 const name = text(limits.NAME_LENGTH_MAX);
 const names = values(name, limits.ENTRIES_PER_RECORD_MAX);
-/** Also of one without a name: the first release keeps it. */
+/** Empty keys are allowed, because the first release accepts them. */
 const words = textMap(name, limits.ENTRIES_PER_RECORD_MAX, 0);
 
 export const nodeCapabilities = struct({
-  /** `linux`, `darwin` or `win32`. */
+  /** The operating system: `linux`, `darwin` or `win32`. */
   os: name,
-  /** `x64`, `arm64` and the like. */
+  /** The CPU architecture, such as `x64` or `arm64`. */
   arch: name,
-  /** Cpu slots (`--slots`). */
+  /** Number of CPU slots (`--slots`). */
   slots: whole(0, limits.CPU_PER_MODULE_MAX),
   /** Memory in bytes. */
   memory: whole(0, limits.MEMORY_BYTES_MAX),
   gpus: names,
-  /** Version of each tool that was found, by its name. */
+  /** The version of each detected tool, by name. */
   tools: words,
-  /** Labels that the user gave (`--label k=v`). One without a value has ''. */
+  /** User-defined labels (`--label k=v`). A label without a value maps to ''. */
   labels: words,
   /** Names of the functions that the embedding program registered, sorted. */
   functions: names,

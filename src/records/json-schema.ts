@@ -1,4 +1,7 @@
-/** Declared records as zod schemas: they check requests and describe them to machines. Strict, and with the bounds of the declaration. */
+/**
+ * Derives strict zod schemas from record declarations, including their limits. The schemas validate
+ * HTTP requests and describe them in the API document.
+ */
 import * as z from 'zod';
 import { moduleWords, type ModuleWords } from './module.ts';
 import type { AnyShape, FieldsShape, StructShape, TextShape } from './shape.ts';
@@ -12,7 +15,10 @@ function textSchema({ min, max, pattern }: TextShape): z.ZodString {
   return pattern === undefined ? text : text.regex(pattern);
 }
 
-/** @param json checks values that may be any JSON. */
+/**
+ * Returns the schema of a shape.
+ * @param json The schema to use for arbitrary JSON values.
+ */
 export function schemaOf(shape: AnyShape, json: z.ZodType): z.ZodType {
   switch (shape.kind) {
     case 'text':
@@ -77,7 +83,9 @@ export function fieldSchemas(shape: StructShape, json: z.ZodType): Record<string
   );
 }
 
-/** The words of a module, for whatever shows or takes them among others. */
+/**
+ * Schemas of the module fields declared with `word(…)`, for use in request and response schemas.
+ */
 export const wordSchemas = Object.fromEntries(
   moduleWords.map(([name, { shape, help }]) => [
     name,

@@ -1,9 +1,15 @@
-/** Records as versions of some level know them (`core/cell/spec/level.ts`): what goes to others, or into their log, is made so. */
+/**
+ * Downgrades records to an older protocol level (`core/cell/spec/level.ts`) before they are sent to
+ * older nodes or written to their log.
+ */
 import type { AnyShape, FieldsShape, Infer, StructShape } from './shape.ts';
 
 type Change = (value: any) => unknown;
 
-/** @returns what leaves out the fields that came later. It gives back the same value where that has none of them. */
+/**
+ * Returns a function that removes the fields added after `level`. That function returns its
+ * argument unchanged if it has no such fields.
+ */
 export function atLevel<S extends FieldsShape>(
   shape: S,
   level: number,
@@ -11,7 +17,9 @@ export function atLevel<S extends FieldsShape>(
   return (changeOf(shape, level) ?? ((value) => value)) as <T extends Infer<S>>(value: T) => T;
 }
 
-/** @returns undefined where versions of this level know all there is. */
+/**
+ * Returns the downgrade function for a shape, or undefined if this level supports all its fields.
+ */
 function changeOf(shape: AnyShape, level: number): Change | undefined {
   switch (shape.kind) {
     case 'struct':
@@ -44,7 +52,7 @@ function changeOf(shape: AnyShape, level: number): Change | undefined {
   }
 }
 
-/** The same list where no item changes. */
+/** Maps a list, but returns the original array if no item changes. */
 export function changed<T>(list: readonly T[], change: (item: T) => unknown): readonly T[] {
   const changes = (item: T): boolean => change(item) !== item;
   return list.some(changes) ? (list.map(change) as T[]) : list;

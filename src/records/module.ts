@@ -1,6 +1,7 @@
 /**
- * What a run is made of: one module, as it travels, lies in the log and is executed. Made by src/pipeline from what people
- * write. A new field is added at the end of `moduleTemplate`, as `added(…)` or `word(…)`.
+ * Declares the specification of one module as it is sent, stored in the log and executed.
+ * src/pipeline compiles it from the user's pipeline. To add a field, append it to `moduleTemplate`
+ * with `added(…)` or `word(…)`.
  */
 import * as limits from './limits.ts';
 import {
@@ -29,139 +30,203 @@ import {
 const name = text(limits.NAME_LENGTH_MAX, 1);
 const names = values(name, limits.ENTRIES_PER_RECORD_MAX);
 const duration = number(0, limits.DURATION_MS_MAX);
-/** Of a module in its run. */
+/** The position of a module in its run. */
 const position = whole(0, limits.MODULES_PER_RUN_MAX);
 const parallelMax = whole(0, limits.PARALLEL_MAX);
 const variable = text(limits.NAME_LENGTH_MAX, 1, /^[A-Za-z_][A-Za-z0-9_]*$/);
 
 const action = union({
-  /** A shell command; `${{ … }}` references were replaced by environment variables at parse time. */
+  /**
+   * A shell command. Its `${{ … }}` references were replaced by environment variables at parse
+   * time.
+   */
   run: struct({ command: text(limits.COMMAND_LENGTH_MAX) }),
-  /** A function of a bundle that travels with the run. `sourceName` is the path as written, for messages. */
+  /**
+   * A function in a bundle that is submitted with the run. `sourceName` is the path as written, for
+   * use in messages.
+   */
   bundle: struct({ bundle: name, export: name, sourceName: text(limits.SOURCE_NAME_LENGTH_MAX) }),
   /** A function that an embedding program registered with `createNode({ modules })`. */
   registered: struct({ function: name }),
 });
 
 const requires = struct({
-  /** Cpu slots reserved while claimed. @default 1 */
+  /**
+   * CPU slots reserved while the module is claimed.
+   * @default 1
+   */
   cpu: number(0, limits.CPU_PER_MODULE_MAX),
-  /** Memory reserved while claimed, bytes. @default 0 */
+  /**
+   * Memory in bytes reserved while the module is claimed.
+   * @default 0
+   */
   memory: whole(0, limits.MEMORY_BYTES_MAX),
-  /** `key` (present) or `key=value` (equal). */
+  /** Required node labels: `key` must be present, and `key=value` must match. */
   labels: names,
-  /** Tool name → version range such as `>=6`, or `*`. */
+  /** Required tools by name, each with a version range such as `>=6` or `*`. */
   tools: textMap(text(limits.NAME_LENGTH_MAX), limits.ENTRIES_PER_RECORD_MAX),
-  /** `linux`, `darwin`, `win32`; empty = any. */
+  /** Allowed operating systems (`linux`, `darwin`, `win32`). Empty allows any. */
   os: names,
-  /** `x64`, `arm64`; empty = any. */
+  /** Allowed CPU architectures (`x64`, `arm64`). Empty allows any. */
   arch: names,
 });
 
-/** How an execution failed: its exit code, or the code of its error. */
+/** A list of failure kinds for `retry`, each an exit code or an error code. */
 const retryEnds = added(
   2,
   values(text(limits.NAME_LENGTH_MAX, 1, /^(?:[1-9]\d{0,2}|[A-Z_]+)$/), limits.RETRY_ENDS_MAX),
 );
 
 const retry = struct({
-  /** Executions in all, the first one included. @default 1 */
+  /**
+   * Maximum number of attempts, including the first.
+   * @default 1
+   */
   attempts: whole(1, limits.RETRY_ATTEMPTS_MAX),
-  /** Wait before the second attempt. @default 5000 */
+  /**
+   * Delay before the second attempt.
+   * @default 5000
+   */
   backoffMs: duration,
-  /** @default 2 */
+  /**
+   * Multiplier applied to the delay after each attempt.
+   * @default 2
+   */
   factor: number(1, limits.RETRY_FACTOR_MAX),
-  /** Spread the wait over [0.5, 1.5) of itself. @default true */
+  /**
+   * Whether to multiply the delay by a random factor in [0.5, 1.5).
+   * @default true
+   */
   jitter: flag,
-  /** @default 300000 */
+  /**
+   * Upper bound on the backoff delay.
+   * @default 300000
+   */
   capMs: duration,
-  /** Only what failed like this is tried again. @default whatever failed */
+  /**
+   * Only these failures are retried.
+   * @default all failures
+   */
   only: retryEnds,
-  /** What failed like this is not, whatever `only` says. */
+  /** These failures are never retried, even if they are listed in `only`. */
   never: retryEnds,
-  /** After it was killed for want of memory the next attempt asks for so many times as much. @default 1 */
+  /**
+   * Multiplier for the memory request of the next attempt after the module ran out of memory.
+   * @default 1
+   */
   memoryFactor: added(3, number(1, limits.RETRY_FACTOR_MAX)),
 });
 
-/** Claimed only while fewer than `max` claims in the whole cell hold `key`. */
+/**
+ * A concurrency limit. The module is claimed only while fewer than `max` claims in the cell hold
+ * `key`.
+ */
 const limit = struct({ key: name, max: whole(1, limits.PARALLEL_MAX) });
 
 const modulePolicy = struct({
-  /** 1 to 10; 0 = that of its run. */
+  /** Priority from 1 to 10, or 0 to inherit the priority of the run. */
   priority: whole(limits.PRIORITY_MIN, limits.PRIORITY_MAX, 0),
-  /** All of them must have room; each key once. A mutex is a limit of 1. */
+  /** Limits that must all have a free permit. Keys are unique, and a mutex is a limit of 1. */
   limits: list(limit, limits.LIMITS_PER_MODULE_MAX),
-  /** A second copy starts when an execution takes this many times the predicted duration; 0 = never. Not for effectful ones. */
+  /**
+   * A second copy starts when an execution takes this many times its predicted duration; 0 disables
+   * hedging. Not allowed for effectful modules.
+   */
   hedgeFactor: number(limits.HEDGE_FACTOR_MIN, limits.HEDGE_FACTOR_MAX, 0),
 });
 
-/** What came with the run. `param` is the name of a parameter whose value is a FilesRef. */
+/**
+ * An input that was submitted with the run. `param` names a parameter whose value is a FilesRef.
+ */
 const paramInput = struct({ variable, param: name });
-/** What another module left: the position of the module, one of `needs`, and the name of its output. */
+/**
+ * An input that is an artifact of another module. `module` is the position of a dependency, and
+ * `output` names its output.
+ */
 const outputInput = struct({ variable, module: position, output: name });
 
 const input = either('param', ['param', 'output'], paramInput, outputInput);
 
 const output = struct({
   name,
-  /** Glob, relative to the work folder, with `/`. */
+  /** A glob relative to the working directory, with `/` as the separator. */
   pattern: text(limits.PATTERN_LENGTH_MAX),
-  /** Where nothing matches it has no files, and the module has not failed for that. */
+  /**
+   * If true, a pattern that matches nothing produces an empty output instead of failing the module.
+   */
   optional: added(3, flag),
 });
 
 const moduleFiles = struct({
-  /** Files that are put into the work folder before a module starts; `variable` of the environment tells where they are. */
+  /**
+   * Files placed in the working directory before the module starts. The environment variable named
+   * by `variable` holds their path.
+   */
   inputs: list(input, limits.FILES_PER_MODULE_MAX),
   outputs: list(output, limits.FILES_PER_MODULE_MAX),
 });
 
-/** Files that later runs find again by their key (`runtime/caches`). */
+/** A dependency cache: files that later runs restore by key (`runtime/caches`). */
 const keyedCache = struct({
-  /** With expressions, which the node evaluates that executes the module. */
+  /**
+   * The cache key. It may contain expressions, which are evaluated on the node that runs the
+   * module.
+   */
   key: text(limits.CACHE_KEY_WRITTEN_MAX, 1),
-  /** What the keys of others begin with that will do; the first comes first. */
+  /** Key prefixes to try, in order, if there is no exact match. */
   restoreKeys: values(text(limits.CACHE_KEY_WRITTEN_MAX, 1), limits.RESTORE_KEYS_MAX),
-  /** Paths and patterns below the work folder, with `/`. */
+  /** Paths and patterns relative to the working directory, with `/` as the separator. */
   paths: values(text(limits.PATTERN_LENGTH_MAX, 1), limits.FILES_PER_MODULE_MAX),
-  /** Whether it is taken, kept, or both. */
+  /** Whether the cache is restored (`pull`), saved (`push`) or both. */
   policy: choice('pull-push', 'pull', 'push'),
-  /** After which end it is kept. */
+  /** The outcomes after which the cache is saved. */
   when: choice('on_success', 'on_failure', 'always'),
 });
 
 const checkpoint = struct({
-  /** Below the work folder, with `/`. */
+  /** The checkpoint directory, relative to the working directory, with `/` as the separator. */
   folder: text(limits.PATTERN_LENGTH_MAX),
   everyMs: number(limits.CHECKPOINT_EVERY_MS_MIN, limits.CHECKPOINT_EVERY_MS_MAX),
 });
 
-/** A `module` is one of `needs`; if it has `foreach` itself, what all its items left counts, in their order. */
+/**
+ * The source of the items of a `foreach`. `module` must be a dependency. If it uses `foreach`
+ * itself, the outputs of all its items are used, in order.
+ */
 const foreachSource = union({
-  /** The files of an output. */
+  /** One item per file of an output. */
   files: struct({ module: position, output: name }),
-  /** An output value: a list, or text that is the JSON of one. */
+  /**
+   * One item per element of an output value, which is a list or a string containing a JSON list.
+   */
   value: struct({
     module: position,
     output: name,
-    /** Numbers in the text keep what was written (`core/lib/written.ts`). */
+    /** Whether numbers in the JSON text keep their original spelling (`core/lib/written.ts`). */
     noted: added(1, flag),
-    /** It is a whole matrix, whose combinations are the items. */
+    /** Whether the value is a matrix, in which case its combinations are the items. */
     matrix: added(3, flag),
   }),
-  /** Files that came with the run: a parameter whose value is a FilesRef. */
+  /**
+   * One item per file submitted with the run. `param` names a parameter whose value is a FilesRef.
+   */
   param: struct({
     param: name,
-    /** What the files are called, one a line (`core/cell/spec/file-names.ts`). */
+    /** The file names, one per line (`core/cell/spec/file-names.ts`). */
     names: added(3, text(limits.LISTED_NAMES_LENGTH_MAX)),
   }),
   list: struct({
     values: jsonList(limits.FOREACH_ITEMS_MAX),
-    /** The same with numbers as they were written, where that tells more (`core/lib/written.ts`). */
+    /**
+     * The values with numbers in their original spelling, if that differs (`core/lib/written.ts`).
+     */
     written: added(1, jsonList(limits.FOREACH_ITEMS_MAX)),
-    /** What each item requires; absent: all what the module does. */
+    /** The requirements of each item. If absent, all items use the module's requirements. */
     requires: added(2, list(requires, limits.FOREACH_ITEMS_MAX)),
-    /** Of values that are maps, in the order written, which items are named by: the log keeps maps in an order of its own. */
+    /**
+     * The keys of map values in source order, used to name the items. The log does not preserve key
+     * order.
+     */
     fields: added(3, names),
   }),
 });
@@ -169,71 +234,121 @@ const foreachSource = union({
 const foreach = struct(
   {
     source: foreachSource,
-    /** The first item that fails for good cancels the others. */
+    /** Whether the first item that fails after all its retries cancels the others. */
     failFast: flag,
-    /** Items claimed at a time; 0 = as many as there is room for. */
+    /** Maximum number of items claimed at a time, or 0 for no limit. */
     parallelMax,
   },
   'source',
 );
 
-/** Whether it is executed once what it needs has ended (`core/cell/state/conditions.ts`). Absent: when all of it has succeeded. */
+/**
+ * Decides whether the module runs once its dependencies have finished
+ * (`core/cell/state/conditions.ts`). Without a condition, it runs if they all succeeded.
+ */
 const condition = struct({
-  /** The expression, for people and for whoever evaluates it. */
+  /** The expression, for display and for evaluation. */
   text: text(limits.CONDITION_LENGTH_MAX, 1),
-  /** Bits: the standings of what it needs under which it may be executed. */
+  /** A bit mask of the dependency statuses under which the module may run. */
   under: whole(0, limits.UNDER_ALL),
-  /** It also reads what its needs left, or what an item is: whoever leads evaluates it when that is known. */
+  /**
+   * Whether the expression also reads dependency outputs or the current item. The leader then
+   * evaluates it once those are known.
+   */
   open: flag,
-  /** What stands in the pipeline file, where that is another text: the module is in a part. '' = nothing. */
+  /**
+   * The condition as written, if it differs from `text` because the module is in a reusable
+   * pipeline. It is '' if none was written.
+   */
   written: added(3, text(limits.CONDITION_LENGTH_MAX)),
 });
 
-/** What the items of its `foreach` were called: kept of a finished run, whose lists are gone. */
+/**
+ * The display names of the `foreach` items. They are kept for a finished run, which drops the lists
+ * themselves.
+ */
 const itemNames = added(2, values(text(limits.ITEM_NAME_LENGTH_MAX), limits.FOREACH_ITEMS_MAX));
 
-/** Positions in its list of the items that may fail as with `continueOnError`, where the others may not. */
+/**
+ * Positions of the `foreach` items that may fail as if they had `continueOnError`, when the other
+ * items may not.
+ */
 const excusedItems = added(3, values(whole(0, limits.FOREACH_ITEMS_MAX), limits.FOREACH_ITEMS_MAX));
 
-/** All of a module but what differs between modules that are otherwise equal. */
+/**
+ * All fields of a module except its name and dependencies. Modules that differ only in those share
+ * a template.
+ */
 export const moduleTemplate = struct({
   action,
   env: textMap(text(limits.ENV_VALUE_LENGTH_MAX), limits.ENTRIES_PER_RECORD_MAX),
   requires,
-  /** 0 = none. @default 30 min */
+  /**
+   * The timeout, or 0 for none.
+   * @default 30 min
+   */
   timeoutMs: whole(0, limits.DURATION_MS_MAX),
   retry,
-  /** Touches the world outside: never executed by two nodes at once. */
+  /**
+   * Whether the module has external side effects. An effectful module never runs on two nodes at
+   * once.
+   */
   effectful: flag,
-  /** Declared duration, 0 = unknown; the planner orders by it until it has measured ones. */
+  /** The declared duration, or 0 if unknown. The planner prefers it to a learned duration. */
   durationMs: duration,
-  /** Absent: `ordinaryModule`. */
+  /**
+   * Priority, limits and hedging.
+   * @default `ordinaryModule`
+   */
   policy: optional(modulePolicy),
-  /** Absent: it takes no files and leaves none. Not of registered functions. */
+  /** The input and output files, absent if there are none. Not allowed for registered functions. */
   files: optional(moduleFiles),
-  /** A recorded result of the same work may stand for its execution. Neither effectful nor `registered`. */
+  /**
+   * Whether a recorded result of the same work may be reused instead of running the module. Not
+   * allowed for effectful modules or registered functions.
+   */
   cache: mark,
-  /** A folder that is kept while the module is executed, and given to its next execution. Not of `registered`. */
+  /**
+   * A directory that is saved while the module runs and restored for its next execution. Not
+   * allowed for registered functions.
+   */
   checkpoint: optional(checkpoint),
-  /** It is executed once for each item of a list that is known when its needs have succeeded. */
+  /**
+   * Runs the module once per item of a list, which is resolved when its dependencies have
+   * succeeded.
+   */
   foreach: optional(foreach),
-  /** What it does, for people. */
   description: word(
     1,
     text(limits.DESCRIPTION_LENGTH_MAX, 1),
     'A description of the module, shown in the plan and in `runs view`',
   ),
-  /** What there is of its outputs when it fails is kept, too: nobody takes it, people look at it. */
+  /**
+   * Whether to keep partial outputs when the module fails. They are only for inspection and are not
+   * passed to other modules.
+   */
   outputsOnFailure: added(1, flag),
   condition: added(2, condition),
-  /** When it fails, its run does not, and what needs it goes on with what there is. */
+  /**
+   * Whether the run continues if this module fails. Its dependents then run with whatever outputs
+   * exist.
+   */
   continueOnError: added(2, flag),
   itemNames,
-  /** From SIGTERM to SIGKILL when it is stopped. @default GRACE_MS */
+  /**
+   * Time between SIGTERM and SIGKILL when the module is stopped.
+   * @default GRACE_MS
+   */
   graceMs: added(3, whole(0, limits.GRACE_MS_MAX)),
-  /** Those of `needs` of which only the end counts, however it was: nothing of them reaches the module. */
+  /**
+   * The entries of `needs` that are for ordering only. The module waits for them to finish with any
+   * result, and receives none of their outputs.
+   */
   after: added(3, values(position, limits.ENTRIES_PER_RECORD_MAX)),
-  /** Any names: when one of them fails for good, others that share one with it are cancelled. */
+  /**
+   * Names of fail-fast groups. When a module fails after all its retries, other modules that share
+   * one of these names are cancelled.
+   */
   together: added(3, values(name, limits.ENTRIES_PER_RECORD_MAX)),
   caches: added(3, list(keyedCache, limits.CACHES_PER_MODULE_MAX)),
   excusedItems,
@@ -257,11 +372,11 @@ export type ModuleTemplate = Infer<typeof moduleTemplate>;
 
 export type ModuleSpec = ModuleTemplate & {
   readonly name: string;
-  /** Positions in the list of modules of the run. */
+  /** Positions of the module's dependencies in the run's module list. */
   readonly needs: readonly number[];
 };
 
-/** What pipeline files say in the words of the record. */
+/** The module fields declared with `word(…)`, which are copied unchanged from the pipeline file. */
 export type ModuleWords = WordsOf<typeof moduleTemplate.fields>;
 
 export const moduleWords = Object.entries(moduleTemplate.fields).filter(
@@ -271,7 +386,10 @@ export const moduleWords = Object.entries(moduleTemplate.fields).filter(
 export type ModuleSummary = ModuleWords &
   Pick<ModuleTemplate, 'itemNames' | 'condition' | 'continueOnError' | 'excusedItems'>;
 
-/** What a finished run keeps of a module besides its name and needs: for most nothing. */
+/**
+ * The fields that a finished run keeps of each module besides its name and dependencies. Most
+ * modules have none of them.
+ */
 export const moduleSummary: StructShape<ModuleSummary> = {
   kind: 'struct',
   fields: {
@@ -283,7 +401,7 @@ export const moduleSummary: StructShape<ModuleSummary> = {
   },
 };
 
-/** Only the words of a module, of whatever has them among others. */
+/** Returns only the fields declared with `word(…)` from an object that may have others. */
 export function wordsOf(module: ModuleWords): ModuleWords {
   const given = moduleWords.filter(([name]) => module[name] !== undefined);
   return Object.fromEntries(given.map(([name]) => [name, module[name]]));

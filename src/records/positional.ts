@@ -1,7 +1,7 @@
 /**
- * Records as lists of their fields, in the order of the declaration: what the wire and the snapshot have in common. A
- * `Form` says the rest: how single values are written, and how a list is read. Each shape is compiled once into two
- * closures, so that nothing looks at a declaration while messages pass.
+ * Encodes records as lists of their fields in declaration order, for both the wire and snapshots. A
+ * `Form` supplies the differences: how scalar values are written and how lists are read. Each shape
+ * is compiled once into a pair of closures, so declarations are not interpreted per message.
  */
 import type {
   AddedShape,
@@ -14,33 +14,46 @@ import type {
   ValueShape,
 } from './shape.ts';
 
-/** Whatever is one item of a list. */
+/** The codec of a value that occupies one list element. */
 export interface Item<R> {
   readonly write: (value: any) => unknown;
   readonly read: (reader: R) => any;
 }
 
-/** A record that is a list of fields. */
+/** The codec of a record that is encoded as a list of fields. */
 export interface Positional<T, R> {
-  /** The fields, to be put into a list. */
+  /** Returns the encoded fields of a value. */
   readonly fields: (value: T) => unknown[];
-  /** Reads its own fields and no more. @param into what gets them. @default a new object */
+  /**
+   * Reads this record's fields and leaves any further ones unread.
+   * @param into The object to fill.
+   * @default a new object
+   */
   readonly read: (reader: R, into?: object) => T;
 }
 
 /** A cursor over a list. */
 interface ListReader {
   readonly remaining: number;
-  /** @throws SkeinError when something is left that nobody has read. */
+  /**
+   * Finishes reading.
+   * @throws SkeinError if unread items remain.
+   */
   end(): void;
 }
 
-/** `what` names the record in messages. */
+/** The format-specific part of an encoding. `what` names the record in error messages. */
 export interface Form<R extends ListReader> {
   readonly value: (shape: ValueShape, what: string) => Item<R>;
-  /** Whether the word of an `either` stands before its fields; else their number tells the two apart. */
+  /**
+   * Whether an `either` is preceded by a tag. Otherwise its variants are distinguished by their
+   * number of fields.
+   */
   readonly saysWhich: boolean;
-  /** @param countMax items of a list that is no record. */
+  /**
+   * Reads a nested list.
+   * @param countMax The maximum length, for a list that is not a record.
+   */
   readonly list: (reader: R, what: string, countMax?: number) => R;
   readonly lists: (reader: R, what: string, countMax: number) => readonly R[];
   readonly listOrNull: (reader: R, what: string) => R | null;
@@ -54,7 +67,7 @@ export function positional<S extends FieldsShape, R extends ListReader>(
   return new Compiler(form).record(shape, what) as Positional<Infer<S>, R>;
 }
 
-/** A record that is all of a list. */
+/** Reads a record and checks that it takes up the whole list. */
 export function wholeOf<T, R extends ListReader>(
   record: { readonly read: (reader: R) => T },
   reader: R,
@@ -69,8 +82,8 @@ interface NamedItem<R> extends Item<R> {
 }
 
 /**
- * A field that was `added`. These stand at the end, and those behind the last one that says something are left out: so a
- * record that uses none of them has the bytes that earlier versions write and read.
+ * The codec of an `added` field. Such fields come last, and trailing ones without a value are
+ * omitted. A record that uses none of them therefore has the same bytes as in earlier versions.
  */
 interface LaterItem<R> extends NamedItem<R> {
   readonly since: number;
@@ -84,7 +97,7 @@ function laterItem<R extends ListReader>(
   { name, write, read }: NamedItem<R>,
   what: string,
 ): LaterItem<R> {
-  // An optional one is null, or a list with the value.
+  // An optional field is encoded as null or as a one-element list.
   if (missing === undefined)
     return {
       name,
@@ -103,7 +116,8 @@ function laterItem<R extends ListReader>(
     name,
     since,
     missing,
-    // The first release leaves its own out where they say nothing.
+    // Fields from the first release (level 0) are also omitted when they have their default value,
+    // as that release does.
     says: (value) => value !== undefined && (since > 0 || !isMissing(value)),
     write: (value) => write(value === undefined ? missing : value),
     read,
@@ -194,7 +208,8 @@ class Compiler<R extends ListReader> {
       if (field.kind !== 'added') base.push(item);
       else later.push(laterItem(this.#form, field, item, what));
     }
-    // One record may take over the fields of another, which grows.
+    // Sort by level, because a record may include the fields of another record that gains fields
+    // later.
     later.sort((a, b) => a.since - b.since);
     return {
       fields: (value: Record<string, unknown>) => {
@@ -219,7 +234,10 @@ class Compiler<R extends ListReader> {
     };
   }
 
-  /** The type of the spread union, all other fields, then the fields of the union. */
+  /**
+   * Encodes a struct with a spread union: the union's tag, then the other fields, then the union's
+   * fields.
+   */
   #spread({ fields }: StructShape, name: string, what: string): Positional<any, R> {
     const { [name]: inner, ...others } = fields;
     if (inner?.kind !== 'union' || Object.values(others).some(({ kind }) => kind === 'added'))

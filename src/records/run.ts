@@ -1,6 +1,7 @@
 /**
- * What a run says besides its name, parameters, environment, modules and bundles, which stand before it on the wire and in
- * snapshots. A new field is added at the end, as `added(…)`; the run keeps it when it is finished.
+ * Declares the run-level fields that follow the name, parameters, environment, modules and bundles
+ * on the wire and in snapshots. To add a field, append it with `added(…)`. Finished runs keep these
+ * fields.
  */
 import * as limits from './limits.ts';
 import { atLevel, changed } from './level.ts';
@@ -19,41 +20,53 @@ import {
 import { scriptOf } from './actions.ts';
 
 export const runPolicy = struct({
-  /** 1 to 10, 10 first. @default 5 */
+  /**
+   * Priority from 1 to 10 (highest).
+   * @default 5
+   */
   priority: whole(limits.PRIORITY_MIN, limits.PRIORITY_MAX),
-  /** Modules claimed at a time; 0 = as many as there is room for. */
+  /** Maximum number of modules claimed at a time, or 0 for no limit. */
   parallelMax: whole(0, limits.PARALLEL_MAX),
-  /** `wave`: modules of a wave become ready when all earlier waves have ended. */
+  /** With `wave`, the modules of a wave become ready only after all earlier waves have finished. */
   barrier: choice('none', 'wave'),
 });
 
 const name = text(limits.NAME_LENGTH_MAX, 1);
 
-/** The pipeline file that a run was made of. */
+/** The pipeline file that a run was compiled from. */
 const origin = struct({
-  /** As it was called, without its folder. */
+  /** The file name without its directory. */
   file: name,
-  /** Its text is one of the bundles of the run, which no module uses. */
+  /** The name of the bundle that holds the file's text. No module uses this bundle. */
   bundle: name,
-  /** Parameters whose numbers were written in another way than JavaScript would write them. */
+  /** The original spelling of parameters whose numbers JavaScript would print differently. */
   written: textMap(text(limits.NAME_LENGTH_MAX), limits.ENTRIES_PER_RECORD_MAX),
 });
 
 const concurrency = struct({
-  /** Over all runs of the cluster. */
+  /** The name of the concurrency group, which is shared by all runs in the cluster. */
   group: name,
-  /** The one that is under way is cancelled, instead of waited for. */
+  /** Whether to cancel the group's run in progress instead of waiting for it. */
   cancelInProgress: flag,
-  /** `single`: it takes the place of those that wait. `max`: they all wait, in the order in which they came. */
+  /**
+   * With `single`, this run replaces any waiting runs of the group. With `max`, all runs wait in
+   * submission order.
+   */
   queue: choice('single', 'max'),
 });
 
 export const runRest = struct({
-  /** Priority, parallelism and the like. @default ordinaryRun */
+  /**
+   * Priority, parallelism and barrier.
+   * @default ordinaryRun
+   */
   policy: optional(runPolicy),
-  /** Absent for a run that was made by a program. */
+  /** Absent if the run was built by a program instead of from a pipeline file. */
   origin: added(2, origin),
-  /** At most one run of its group is under way. Absent: it waits for no other run. */
+  /**
+   * At most one run per concurrency group is in progress. If absent, the run does not wait for
+   * other runs.
+   */
   concurrency: added(3, concurrency),
 });
 
@@ -61,14 +74,17 @@ export type RunPolicy = Infer<typeof runPolicy>;
 export type Concurrency = Infer<typeof concurrency>;
 export type RunRest = Infer<typeof runRest>;
 
-/** Only these fields, of whatever has them among others. */
+/** Returns only the `runRest` fields from an object that may have others. */
 export function restOf(run: RunRest): RunRest {
   const names = Object.keys(runRest.fields) as (keyof RunRest)[];
   const given = names.filter((name) => run[name] !== undefined);
   return Object.fromEntries(given.map((name) => [name, run[name]]));
 }
 
-/** The specification as versions of this level know it. The same one where it says no more. */
+/**
+ * Downgrades a specification to a protocol level. Returns the same object if nothing has to be
+ * removed.
+ */
 export function specAtLevel<S extends RunRest & { readonly modules: readonly ModuleSpec[] }>(
   spec: S,
   level: number,
@@ -79,7 +95,10 @@ export function specAtLevel<S extends RunRest & { readonly modules: readonly Mod
   return modules === spec.modules ? known : { ...known, modules };
 }
 
-/** Where numbers cannot be told with their text, commands get the text, and functions the number. */
+/**
+ * Downgrades `foreach` items for level 0, which cannot carry both a number and its spelling.
+ * Commands get the spelling, and functions get the number.
+ */
 function withTextItems(module: ModuleSpec): ModuleSpec {
   const { action, foreach } = module;
   if (scriptOf(action) === undefined || foreach?.source.type !== 'list') return module;

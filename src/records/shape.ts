@@ -1,15 +1,18 @@
 /**
- * The language in which records are declared. A shape is plain data that says what a value may be; its TypeScript type
- * follows from it (`Infer`), and every other form is made by whoever needs it: lists of fields (`positional.ts`), which are
- * the bytes of the wire (`protocol/record-codec.ts`) and the plain form of snapshots and hashes (`core/cell/spec/record-encoding.ts`),
- * the reducer's check (`core/cell/spec/record-check.ts`), the schema of HTTP requests (`json-schema.ts`).
+ * The declaration language for records. A shape is plain data that describes the allowed values,
+ * and `Infer` gives its TypeScript type. Everything else is derived from the shape:
  *
- * The order of fields is part of the wire and of the log: a new field goes to the end, as `added` (see there).
+ * - field lists (`positional.ts`), used for the wire (`protocol/record-codec.ts`) and for snapshots
+ *   and hashes (`core/cell/spec/record-encoding.ts`)
+ * - the reducer's validation (`core/cell/spec/record-check.ts`)
+ * - the schemas of HTTP requests (`json-schema.ts`)
+ *
+ * Field order is part of the wire and log formats, so a new field must be appended with `added`.
  */
 
 import type { Json } from './json.ts';
 
-/** Carries the type of a shape; there is no such property. */
+/** A phantom property that carries the value type of a shape. It does not exist at runtime. */
 declare const valueType: unique symbol;
 
 interface Typed<T> {
@@ -18,13 +21,13 @@ interface Typed<T> {
 
 export interface TextShape<T extends string = string> extends Typed<T> {
   readonly kind: 'text';
-  /** Characters at least; 1 = not empty. */
+  /** Minimum length in characters; 1 means non-empty. */
   readonly min: number;
-  /** Characters at most. */
+  /** Maximum length in characters. */
   readonly max: number;
-  /** What the whole text must fit. */
+  /** A pattern that the whole string must match. */
   readonly pattern?: RegExp;
-  /** What is longer is cut where it is sent, instead of being refused where it arrives. */
+  /** Whether the sender truncates an overlong string. Otherwise the receiver rejects it. */
   readonly cut?: true;
 }
 
@@ -33,7 +36,7 @@ export interface NumberShape<T extends number = number> extends Typed<T> {
   readonly min: number;
   readonly max: number;
   readonly whole: boolean;
-  /** Also allowed, outside of the range: what stands for "none" or "as usual". */
+  /** One extra value allowed outside the range, as a sentinel for "none" or "default". */
   readonly or?: number;
 }
 
@@ -41,7 +44,7 @@ export interface FlagShape extends Typed<boolean> {
   readonly kind: 'flag';
 }
 
-/** True, or the field is not there. */
+/** A field that is either true or absent. */
 export interface MarkShape extends Typed<true | undefined> {
   readonly kind: 'mark';
 }
@@ -51,23 +54,26 @@ export interface ChoiceShape<T extends string = string> extends Typed<T> {
   readonly words: readonly T[];
 }
 
-/** A list of any JSON values, written as JSON where order of keys must not show. */
+/**
+ * A list of arbitrary JSON values. It is encoded as canonical JSON text where key order must not
+ * matter.
+ */
 export interface JsonListShape extends Typed<readonly Json[]> {
   readonly kind: 'jsonList';
   readonly countMax: number;
 }
 
-/** A list of single values. */
+/** A list of values that are not records. */
 export interface ValuesShape<T = unknown> extends Typed<readonly T[]> {
   readonly kind: 'values';
   readonly item: ValueShape;
   readonly countMax: number;
 }
 
-/** A record with texts as its values, by names that users choose. */
+/** A map from user-chosen names to strings. */
 export interface TextMapShape extends Typed<Readonly<Record<string, string>>> {
   readonly kind: 'textMap';
-  /** Characters of a name at least. */
+  /** Minimum length of a key in characters. */
   readonly nameMin: number;
   readonly value: TextShape;
   readonly countMax: number;
@@ -82,49 +88,58 @@ export interface ListShape<T = unknown> extends Typed<readonly T[]> {
 export interface OptionalShape<T = unknown> extends Typed<T> {
   readonly kind: 'optional';
   readonly shape: FieldsShape;
-  /** What stands for it where there is none. */
+  /** The value that represents an absent record. */
   readonly absent: undefined | null;
 }
 
-/** A value with a form of its own on the wire (`protocol/record-codec.ts`), which has no other form. */
+/**
+ * A value with a hand-written wire codec (`protocol/record-codec.ts`). It has no snapshot encoding
+ * or schema.
+ */
 export interface ByHandShape<T = unknown> extends Typed<T> {
   readonly kind: 'byHand';
   readonly write: (value: any) => unknown;
   readonly read: (reader: any) => T;
-  /** A declared record that it is made of. */
+  /** The declared record that the codec wraps, if any. */
   readonly record?: FieldsShape;
 }
 
-/** A field that earlier versions do not know. */
+/** A field that earlier versions do not support. */
 export interface AddedShape<T = unknown> extends Typed<T> {
   readonly kind: 'added';
   readonly shape: AnyShape;
-  /** What a record means that lacks the field. Without this, the field is optional. */
+  /** The value to assume when the field is absent. Without it, the field is optional. */
   readonly missing?: T;
-  /** Level of the first version that knows it (`core/cell/spec/level.ts`). Where that is not understood it is left out. */
+  /**
+   * The protocol level that introduced the field (`core/cell/spec/level.ts`). The field is omitted
+   * at lower levels.
+   */
   readonly since: number;
 }
 
-/** A field that pipeline files have by the same name, and that travels as it is written. */
+/** A field that has the same name in pipeline files and is passed through unchanged. */
 export interface WordShape<T = unknown> extends AddedShape<T | undefined> {
-  /** For who writes pipelines. */
+  /** The description shown to pipeline authors. */
   readonly help: string;
 }
 
 export interface StructShape<T = unknown> extends Typed<T> {
   readonly kind: 'struct';
   readonly fields: Fields;
-  /** A union among the fields whose type stands before all others, and whose own fields stand behind them. */
+  /**
+   * The name of a union field that is flattened into the struct: its tag is encoded first and its
+   * fields last.
+   */
   readonly spread?: string;
 }
 
-/** One of several records, told apart by the word in `type`. */
+/** A tagged union of records, discriminated by `type`. */
 export interface UnionShape<T = unknown> extends Typed<T> {
   readonly kind: 'union';
   readonly variants: Variants;
 }
 
-/** One of two records without a word that tells them apart: whoever has the field `key` is the first one. */
+/** An untagged union of two records. A value that has the field `key` is the first variant. */
 export interface EitherShape<T = unknown> extends Typed<T> {
   readonly kind: 'either';
   readonly key: string;
@@ -132,10 +147,10 @@ export interface EitherShape<T = unknown> extends Typed<T> {
   readonly shapes: readonly [StructShape, StructShape];
 }
 
-/** What is written as a list of fields. */
+/** A shape that is encoded as a list of fields. */
 export type FieldsShape<T = unknown> = StructShape<T> | UnionShape<T> | EitherShape<T>;
 
-/** What is one item of a list, and holds no records. */
+/** A shape that is encoded as a single list element and contains no records. */
 export type ValueShape =
   | TextShape
   | NumberShape
@@ -159,7 +174,7 @@ export type Fields = Readonly<Record<string, AnyShape>>;
 /** The type of the values that a shape describes. */
 export type Infer<S> = S extends { readonly [valueType]?: () => infer T } ? T : never;
 
-/** One object type instead of an intersection, so that messages of the compiler can be read. */
+/** Flattens an intersection into one object type to keep compiler messages readable. */
 type Flat<T> = { [K in keyof T]: T[K] };
 
 type StructOf<F extends Fields> = Flat<
@@ -187,7 +202,7 @@ export function text<T extends string = string>(
   return { kind: 'text', min, max, ...(pattern === undefined ? {} : { pattern }) };
 }
 
-/** Text for people. */
+/** Declares human-readable text, which is truncated instead of rejected if it is too long. */
 export function prose(max: number): TextShape {
   return { kind: 'text', min: 0, max, cut: true };
 }
@@ -236,11 +251,14 @@ export function orNull<T>(shape: FieldsShape<T>): OptionalShape<T | null> {
 }
 
 /**
- * A new field of a record. It is left out for nodes and logs of a level below `since`, so they must get by without it. If a
- * module would do something else without the field, whoever writes it has to refuse it at such a level.
- * @param since level of the first version that knows the field (`core/cell/spec/level.ts`).
- * @param shape everything but `optional` and `mark`: who lacks the field lacks it in all forms.
- * @param missing what a record means that lacks the field. @default the field is optional
+ * Declares a new field of a record. It is omitted for nodes and logs below level `since`, so they
+ * must work without it. If a module would behave differently without the field, the writer must
+ * reject the module at such a level.
+ * @param since The protocol level that introduced the field (`core/cell/spec/level.ts`).
+ * @param shape Any shape except `optional` and `mark`, because an absent field must be absent in
+ * every encoding.
+ * @param missing The value to assume when the field is absent.
+ * @default the field is optional
  */
 export function added<T>(since: number, shape: AnyShape & Typed<T>): AddedShape<T | undefined>;
 export function added<T>(since: number, shape: AnyShape & Typed<T>, missing: T): AddedShape<T>;
@@ -248,12 +266,12 @@ export function added<T>(since: number, shape: AnyShape & Typed<T>, missing?: T)
   return { kind: 'added', since, shape, ...(missing === undefined ? {} : { missing }) };
 }
 
-/** As `added`, and people write it into pipeline files by this name. */
+/** Like `added`, for a field that users write in pipeline files under the same name. */
 export function word<T>(since: number, shape: AnyShape & Typed<T>, help: string): WordShape<T> {
   return { ...added<T>(since, shape), help };
 }
 
-/** The fields of a record that are words of the pipeline file. */
+/** The fields of a record that are declared with `word`. */
 export type WordsOf<F> = {
   readonly [K in keyof F as F[K] extends { readonly help: string } ? K : never]?: Exclude<
     Infer<F[K]>,
@@ -272,7 +290,10 @@ export function union<const V extends Variants>(variants: V): UnionShape<UnionOf
   return { kind: 'union', variants };
 }
 
-/** @param words what tells them apart in the plain form; `key` is the last field of the first one. */
+/**
+ * Declares an untagged union. `key` must be the last field of the first variant.
+ * @param words The tags that distinguish the variants in snapshots.
+ */
 export function either<A, B>(
   key: string,
   words: readonly [string, string],

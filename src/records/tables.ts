@@ -11,16 +11,16 @@ export interface TableDefinition {
    * deletion of the old row does not undo the write.
    */
   readonly kind: 'flag' | 'object';
-  /** What a key names, for messages and the API reference. */
+  /** Describes the key, for messages and the API reference. */
   readonly key: string;
   readonly value: StructShape;
   /** Writes beyond this many keys are refused. A merge may exceed it, because it never drops rows. */
   readonly keysMax: number;
 }
 
-/** Characters of the reason for a pause. */
+/** Maximum length of the reason for a pause, in characters. */
 const PAUSE_REASON_LENGTH_MAX = 240;
-/** Nodes that are drained at the same time. */
+/** Maximum number of nodes that can be drained at the same time. */
 export const DRAINED_NODES_MAX = 10_000;
 
 /** The only key of a table that holds one pause. */

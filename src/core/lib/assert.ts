@@ -1,4 +1,7 @@
-/** A broken assumption is a bug: it ends the process in production too, since going on would spread it. */
+/**
+ * Throws if `condition` is false. A failed assertion is a bug and ends the process even in
+ * production, because continuing would spread the damage.
+ */
 export function assert(condition: unknown, message: string): asserts condition {
   if (!condition) throw new AssertionError(message);
 }
@@ -7,7 +10,7 @@ export class AssertionError extends Error {
   override readonly name = 'AssertionError';
 }
 
-/** For the default branch of an exhaustive switch. */
+/** Marks the default branch of an exhaustive switch. */
 export function unreachable(value: never): never {
   throw new AssertionError(`unreachable: ${JSON.stringify(value)}`);
 }

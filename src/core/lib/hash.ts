@@ -1,8 +1,9 @@
 /**
- * A 128-bit non-cryptographic hash with streaming input. It serves equality of states and inputs between nodes that
- * trust each other (they share the cluster key); it does not resist somebody who wants a collision.
- * Two independent 64-bit halves, each a bijective mix per 32-bit word, finished like MurmurHash3. Only 32-bit integer
- * operations: the same on every machine.
+ * A streaming 128-bit non-cryptographic hash. It compares states and inputs between nodes that
+ * trust each other because they share the cluster key, and does not resist deliberate collisions.
+ * It has two independent 64-bit halves, each with a bijective mix per 32-bit word, and is finalised
+ * like MurmurHash3. It uses only 32-bit integer operations, so the result is the same on every
+ * platform.
  */
 const scratch = new DataView(new ArrayBuffer(8));
 
@@ -27,7 +28,7 @@ export class Hasher {
   private c = 0x13198a2e;
   private d = 0x03707344;
 
-  /** Takes the low 32 bits. */
+  /** Adds the low 32 bits of `value` to the hash. */
   word(value: number): this {
     const first = Math.imul(rotate(Math.imul(value, 0xcc9e2d51), 15), 0x1b873593);
     const second = Math.imul(rotate(Math.imul(value, 0x239b961b), 17), 0xab0e9789);
@@ -38,13 +39,13 @@ export class Hasher {
     return this;
   }
 
-  /** Any number; -0 counts as 0, since some encodings do not keep its sign. */
+  /** Adds any number to the hash. -0 is hashed as 0, because some encodings drop its sign. */
   number(value: number): this {
     scratch.setFloat64(0, value === 0 ? 0 : value);
     return this.word(scratch.getUint32(0)).word(scratch.getUint32(4));
   }
 
-  /** By UTF-16 code units, two a word, length first. */
+  /** Adds the length of a string, then its UTF-16 code units, two per word. */
   text(value: string): this {
     const length = value.length;
     this.word(length);
@@ -65,7 +66,7 @@ export class Hasher {
     return this.word(rest);
   }
 
-  /** Four 32-bit words. The hasher may be used on: a digest changes nothing. */
+  /** Returns the hash as four 32-bit words. The hasher is not modified and can take more input. */
   digest(): readonly [number, number, number, number] {
     let [a, b, c, d] = [this.a, this.b, this.c, this.d];
     a = (a + b + c + d) | 0;
@@ -80,13 +81,13 @@ export class Hasher {
     return [a, (b + a) >>> 0, (c + a) >>> 0, (d + a) >>> 0];
   }
 
-  /** 32 hex digits. */
+  /** Returns the hash as 32 hex digits. */
   hex(): string {
     return this.digest().map(hex).join('');
   }
 }
 
-/** Uniform in [0, 1), a function of the three numbers alone. */
+/** Hashes three numbers to a deterministic value that is uniformly distributed in [0, 1). */
 export function unitOf(first: number, second: number, third: number): number {
   const [high] = new Hasher().number(first).number(second).number(third).digest();
   return high / 2 ** 32;

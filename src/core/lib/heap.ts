@@ -1,4 +1,7 @@
-/** A binary heap: `before(a, b)` means that `a` leaves first. It must be a total order for the result to be deterministic. */
+/**
+ * A binary heap. `before(a, b)` means that `a` is popped first; it must be a total order for the
+ * result to be deterministic.
+ */
 export class Heap<T> {
   private items: T[];
   private readonly before: (a: T, b: T) => boolean;
@@ -32,12 +35,12 @@ export class Heap<T> {
     return top;
   }
 
-  /** Call after the order of the top item changed. */
+  /** Restores the heap order after the sort key of the top item has changed. */
   topChanged(): void {
     if (this.items.length > 1) this.siftDown(0);
   }
 
-  /** Drops what `keep` refuses; O(size). */
+  /** Removes the items for which `keep` returns false, in O(size). */
   filter(keep: (item: T) => boolean): void {
     this.items = this.items.filter(keep);
     for (let i = (this.items.length >> 1) - 1; i >= 0; i--) this.siftDown(i);

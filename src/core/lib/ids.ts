@@ -1,36 +1,40 @@
 /**
- * Identities: plain strings and numbers, branded so that the compiler refuses one where another is meant.
+ * Identifier types: plain strings and numbers, branded so that the compiler rejects one kind where
+ * another is expected.
  *
- * A text needs a cast to become an identity. The brand of a number is optional: arithmetic, literals and decoders need
- * no cast, and a term is still refused where an index is meant.
+ * A string needs a cast to become an identifier. The brand on numbers is optional, so arithmetic,
+ * literals and decoders need no cast, but a term is still rejected where an index is expected.
  */
 
-/** libp2p peer id as a string; stable per machine and data directory. */
+/** A libp2p peer ID as a string. It is stable for a given host and data directory. */
 export type NodeId = string & { readonly brand: 'NodeId' };
-/** `nodeId/storageId`: one disk of one node. A wiped disk is a new member (PROTOCOL §1). */
+/**
+ * A Raft member ID, `nodeId/storageId`, which identifies one disk of one node. A wiped disk is a
+ * new member. See docs/internals/raft.md.
+ */
 export type MemberId = string & { readonly brand: 'MemberId' };
-/** Random 128 bit, 32 hex digits, made once per cell by its Genesis entry. */
+/** A random 128-bit cell ID as 32 hex digits, assigned by the cell's Genesis entry. */
 export type CellId = string & { readonly brand: 'CellId' };
-/** `<short>-<cellId>`; `short` is unique within the cell. */
+/** A run ID of the form `<short>-<cellId>`, where `short` is unique within the cell. */
 export type RunId = string & { readonly brand: 'RunId' };
 /** Content identifier of a blob (CIDv1, base32). */
 export type Cid = string & { readonly brand: 'Cid' };
 
-/** Raft term, from 1. */
+/** A Raft term, starting at 1. */
 export type Term = number & { readonly brand?: 'Term' };
-/** Position in the log, from 1 (Genesis). */
+/** A position in the log, starting at 1 (the Genesis entry). */
 export type LogIndex = number & { readonly brand?: 'LogIndex' };
 /** Session id: the log index of its SessionOpen entry. */
 export type SessionId = number & { readonly brand?: 'SessionId' };
 /** Run number inside its cell: the log index of its Submit entry. */
 export type RunNumber = number & { readonly brand?: 'RunNumber' };
 /**
- * Fencing token: `claimBatchIndex * CLAIMS_PER_BATCH_MAX + position`, so it rises strictly per module and fits a safe
- * integer up to log index 2^41.
+ * A fencing token, computed as `claimBatchIndex * CLAIMS_PER_BATCH_MAX + position`. It strictly
+ * increases per module and is a safe integer up to log index 2^41.
  */
 export type Fence = number & { readonly brand?: 'Fence' };
 
-/** Most claims in one ClaimBatch entry. */
+/** Maximum number of claims in one ClaimBatch entry. */
 export const CLAIMS_PER_BATCH_MAX = 4096;
 
 export function nodeId(text: string): NodeId {
@@ -49,17 +53,17 @@ export function nodeOfMember(member: MemberId): NodeId {
   return member.slice(0, member.lastIndexOf('/')) as NodeId;
 }
 
-/** As comparing with `nodeOfMember`, without making a text. */
+/** Equivalent to `nodeOfMember(member) === node`, without allocating a string. */
 export function isMemberOf(member: MemberId, node: NodeId): boolean {
   return member.lastIndexOf('/') === node.length && member.startsWith(node);
 }
 
-/** The session that the SessionOpen entry at this index opens. */
+/** Returns the ID of the session opened by the SessionOpen entry at this index. */
 export function sessionOfEntry(index: LogIndex): SessionId {
   return index as number;
 }
 
-/** The run that the Submit or Rerun entry at this index makes. */
+/** Returns the number of the run created by the Submit or Rerun entry at this index. */
 export function runOfEntry(index: LogIndex): RunNumber {
   return index as number;
 }

@@ -1,12 +1,12 @@
 import { assert } from './assert.ts';
 
-/** An item that knows where it stands. In one heap at a time. */
+/** A heap item that stores its own position, so it can be in only one heap at a time. */
 export interface Positioned {
-  /** -1 = in no heap. Written by the heap alone. */
+  /** Index in the heap, or -1 if the item is not in a heap. Only the heap writes this field. */
   position: number;
 }
 
-/** A binary heap whose items can be moved and taken out wherever they are. `before` must be a total order. */
+/** A binary heap that can reorder or remove any item. `before` must be a total order. */
 export class IndexedHeap<T extends Positioned> {
   private readonly items: T[] = [];
   private readonly before: (a: T, b: T) => boolean;
@@ -23,7 +23,7 @@ export class IndexedHeap<T extends Positioned> {
     return this.items[0];
   }
 
-  /** In no particular order. */
+  /** Returns all items in no particular order. */
   all(): readonly T[] {
     return this.items;
   }
@@ -45,7 +45,7 @@ export class IndexedHeap<T extends Positioned> {
     this.changed(last);
   }
 
-  /** Call after the order of an item changed. */
+  /** Restores the heap order after the sort key of `item` has changed. */
   changed(item: T): void {
     const { position } = item;
     assert(this.items[position] === item, 'cannot reorder an item that is not in this heap');
@@ -53,7 +53,7 @@ export class IndexedHeap<T extends Positioned> {
     if (item.position === position) this.siftDown(item, position);
   }
 
-  /** Call after the order of many items changed; O(size). */
+  /** Restores the heap order after the sort keys of many items have changed, in O(size). */
   allChanged(): void {
     for (let i = (this.items.length >> 1) - 1; i >= 0; i--) this.siftDown(this.items[i]!, i);
   }

@@ -1,14 +1,17 @@
-/** JSON text of large plain data in slices: joined, the pieces are what JSON.stringify gives. */
+/**
+ * Serialises large data to JSON incrementally. Concatenated, the pieces equal the output of
+ * JSON.stringify.
+ */
 import type { Slice } from './slice.ts';
 
-/** Items that are written at once. */
+/** Number of list items serialised at once. */
 const BATCH_ITEMS = 50;
-/** Characters that are written in one step (`Slice`). */
+/** Number of characters serialised per `Slice` step. */
 const LENGTH_PER_STEP = 10;
-/** Lists below this depth are part of an item. */
+/** Objects nested deeper than this are serialised in one piece, including their lists. */
 const DEPTH_MAX = 2;
 
-/** A list whose items are made when they are written. */
+/** A list whose items are mapped lazily, during serialisation. */
 export class Mapped<T> {
   readonly items: readonly T[];
   readonly make: (item: T) => unknown;
@@ -21,7 +24,7 @@ export class Mapped<T> {
 
 export type Piece = string | undefined;
 
-/** @returns pieces of text, and undefined where a slice is over. */
+/** Yields pieces of JSON text, and undefined whenever the slice is used up. */
 export function* jsonPieces(value: unknown, slice: Slice, depth = 0): Generator<Piece, void> {
   if (value instanceof Mapped) yield* listPieces(value.items, value.make, slice);
   else if (Array.isArray(value) && value.length > BATCH_ITEMS)

@@ -1,6 +1,6 @@
 /**
- * JSON as an identity: one text per value, whatever the order of the keys that a codec chose. Used for hashes,
- * snapshots and size limits.
+ * Canonical JSON: each value has exactly one text, regardless of the key order that a codec
+ * produced. Used for hashes, snapshots and size limits.
  */
 export const JSON_DEPTH_MAX = 64;
 
@@ -10,13 +10,17 @@ export function utf8Length(text: string): number {
   for (let i = 0; i < text.length; i++) {
     const unit = text.charCodeAt(i);
     if (unit < 0x80) continue;
-    // A surrogate pair is two units and four bytes, so each half counts two.
+    // A surrogate pair is two code units and four bytes, so each half counts as two bytes.
     bytes += unit < 0x800 || (unit >= 0xd800 && unit < 0xe000) ? 1 : 2;
   }
   return bytes;
 }
 
-/** Why this value cannot be kept as JSON, or undefined. Strings must be well-formed, or they change on the wire. */
+/**
+ * Returns why a value cannot be stored as JSON, or undefined if it can. Strings must be
+ * well-formed, or they would change on the wire. The reducer may store these messages in its state,
+ * so they must not be reworded.
+ */
 export function jsonProblem(value: unknown, depthMax: number = JSON_DEPTH_MAX): string | undefined {
   if (value === null || typeof value === 'boolean') return undefined;
   if (typeof value === 'number')
@@ -41,7 +45,7 @@ export function jsonProblem(value: unknown, depthMax: number = JSON_DEPTH_MAX): 
   return undefined;
 }
 
-/** JSON text with sorted keys. The value has no `jsonProblem`. */
+/** Returns JSON text with sorted keys. The value must have passed `jsonProblem`. */
 export function jsonText(value: unknown): string {
   if (value === null || typeof value !== 'object') return JSON.stringify(value);
   let text = '';

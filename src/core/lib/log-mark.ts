@@ -1,4 +1,7 @@
-/** The line that stands in a log where its middle was cut out. Whoever resumes at a place in the log has to know its length. */
+/**
+ * Returns the line that replaces the truncated middle of a log. Offsets into stored logs depend on
+ * its length, so it must not be reworded.
+ */
 export function cutMark(cut: number): string {
   return `\n[${cut} bytes of this log were cut here]\n`;
 }

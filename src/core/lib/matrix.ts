@@ -1,13 +1,13 @@
-/** The combinations of a matrix, as GitHub Actions makes them. */
+/** Expands a matrix into its combinations, following the rules of GitHub Actions. */
 import { jsonText } from './json-text.ts';
 import { notedMap, type Noted } from './written.ts';
 import type { Json } from '../../records/json.ts';
 
-/** A list as written, or an expression that gives one, without `${{ }}`. */
+/** A literal list, or an expression (without `${{ }}`) that evaluates to a list. */
 export type MatrixList = readonly Noted[] | string;
 
 export interface Matrix {
-  /** In the order written. */
+  /** The dimensions of the matrix, in source order. */
   readonly dimensions: readonly (readonly [string, MatrixList])[];
   readonly include: MatrixList;
   readonly exclude: MatrixList;
@@ -17,12 +17,17 @@ export class MatrixProblem extends Error {}
 
 type Fields = ReadonlyMap<string, Noted>;
 
-/** Is told how many fields are about to be created and compared, and may throw to prevent that. */
+/**
+ * Called with the number of fields about to be created and compared. It may throw to abort the
+ * expansion.
+ */
 type OnWork = (fields: number, comparisons: number) => void;
 
 /**
- * @param evaluate gives the value of an expression.
- * @throws MatrixProblem in words that go on from "the matrix"
+ * Returns the combinations of a matrix.
+ * @param evaluate Evaluates an expression.
+ * @throws MatrixProblem with a message that continues the phrase "the matrix". The reducer may
+ * store that message in its state, so it must not be reworded.
  */
 export function combinationsOf(
   { dimensions, include, exclude }: Matrix,
@@ -51,7 +56,8 @@ export function combinationsOf(
   for (const each of listOf(include, 'include', evaluate)) {
     const added = [...fieldsOf(each, 'include')];
     onWork?.(0, made.length * (1 + added.length));
-    // It joins each combination whose own values it leaves as they are, and is one itself where there is none.
+    // An `include` entry extends every combination whose original values it does not change. If
+    // there is no such combination, the entry becomes a new one.
     const joined = made.filter((fields) =>
       added.every(([name, value]) => !names.has(name) || isSame(fields.get(name), value)),
     );
@@ -67,7 +73,8 @@ export function combinationsOf(
 }
 
 /**
- * Of a matrix that is one value, as a program makes it: a map of lists, or the list of all combinations.
+ * Expands a matrix that a program produced as a single value: either a map of lists or a list of
+ * combinations.
  * @throws MatrixProblem
  */
 export function combinationsOfValue(
@@ -88,7 +95,7 @@ export function combinationsOfValue(
   return combinationsOf(matrix, () => ({ value: null }), combinationsMax, onWork);
 }
 
-/** The last list varies fastest. */
+/** Returns the Cartesian product of the lists. The last list varies fastest. */
 function product(
   lists: readonly (readonly [string, readonly Noted[]])[],
   count: number,

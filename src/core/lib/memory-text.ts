@@ -1,17 +1,19 @@
-/** What an execution took of the memory, beside what it had asked for. */
+/** Formats the memory usage of an execution next to the amount that it requested. */
 import { sizeText } from './size-text.ts';
 
-/** Both in bytes; missing when nothing is known. */
+/** Used and requested memory in bytes. A field is absent if its value is unknown. */
 export interface MemoryShown {
   readonly memoryUsed?: number;
-  /** 0 = nothing. */
+  /** 0 means that the module requested no memory. */
   readonly memoryAsked?: number;
 }
 
-/** Less than this much more than needed is not worth a word. */
+/** Over-requesting by less than this many bytes does not trigger advice. */
 const SPARE_BYTES_MIN = 512 * 1024 * 1024;
 
-/** `3.1 GiB of 16 GiB`; '' when it is not known what it used. */
+/**
+ * Formats usage for a table cell, such as `3.1 GiB of 16 GiB`. Returns '' if the usage is unknown.
+ */
 export function memoryCell({ memoryUsed = 0, memoryAsked = 0 }: MemoryShown): string {
   if (memoryUsed === 0) return '';
   return memoryAsked === 0
@@ -19,7 +21,7 @@ export function memoryCell({ memoryUsed = 0, memoryAsked = 0 }: MemoryShown): st
     : `${sizeText(memoryUsed)} of ${sizeText(memoryAsked)}`;
 }
 
-/** The same as a clause, with what follows from it. */
+/** Formats usage as a clause, followed by advice if there is any. */
 export function memoryText({ memoryUsed = 0, memoryAsked = 0 }: MemoryShown): string {
   if (memoryUsed === 0) return '';
   if (memoryAsked === 0) return `used ${sizeText(memoryUsed)} of memory`;
@@ -27,7 +29,10 @@ export function memoryText({ memoryUsed = 0, memoryAsked = 0 }: MemoryShown): st
   return `requested ${sizeText(memoryAsked)} of memory and used ${sizeText(memoryUsed)}${advice === '' ? '' : `: ${advice}`}`;
 }
 
-/** What `requires` had better say; '' when it fits, or asks for nothing. */
+/**
+ * Suggests how to change the memory in `requires`. Returns '' if the request is reasonable or
+ * absent.
+ */
 export function memoryAdvice({ memoryUsed = 0, memoryAsked = 0 }: MemoryShown): string {
   if (memoryUsed === 0 || memoryAsked === 0) return '';
   if (memoryUsed > memoryAsked) return 'request more, or its node may run out of memory';

@@ -1,14 +1,14 @@
-/** Defined by `npm run build` alone: nobody tests the rules of a program that is built. */
+/** Defined only by `npm run build`, because mutation tests never run against a built program. */
 declare const SKEIN_BUILT: true;
 
-/** Rules that are switched off, by name. */
+/** The set of rules that a mutation test has disabled, by name. */
 export interface Mutants<Name extends string> {
   has(name: Name): boolean;
 }
 
 /**
- * Whether a test has switched this rule off, to show that somebody notices. The build folds it away: there this function
- * is empty, and esbuild drops every call of it with the name of the rule.
+ * Whether a mutation test has disabled this rule to prove that a check detects the violation. In a
+ * build this function is empty, and esbuild removes every call along with the rule name.
  */
 export function mutant<Name extends string>(
   of: { readonly mutants?: Mutants<Name> },

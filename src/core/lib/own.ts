@@ -1,6 +1,6 @@
 /**
- * What a record has under a name that somebody else chose. Every record also answers to `constructor` and its like, with
- * what is no value: names of outputs come from pipelines, so they are never looked up directly.
+ * Looks up an own property by a user-supplied name. Use it for names from pipelines, such as output
+ * names, because a direct lookup would also find inherited properties like `constructor`.
  */
 export function own<T>(
   record: Readonly<Record<string, T>> | undefined,

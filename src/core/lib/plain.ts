@@ -1,6 +1,6 @@
 /**
- * The plain form: what snapshots are made of. Positional arrays of simple values, so that any codec carries it and its
- * hash needs no rule about the order of keys.
+ * The encoded form that snapshots consist of: positional arrays of simple values. Any codec can
+ * carry it, and its hash does not depend on key order.
  */
 import { SkeinError } from '../../errors.ts';
 import type { Hasher } from './hash.ts';
@@ -23,7 +23,10 @@ export function damaged(what: string): SkeinError {
   return new SkeinError('LOG_DAMAGED', `snapshot: ${what}`);
 }
 
-/** Reads a positional array front to back. Every method throws LOG_DAMAGED on another kind of value. */
+/**
+ * Reads a positional array from front to back. Every method throws LOG_DAMAGED if the next value
+ * has the wrong type.
+ */
 export class PlainReader {
   private readonly items: readonly Plain[];
   private readonly what: string;
@@ -47,7 +50,7 @@ export class PlainReader {
     return value;
   }
 
-  /** A safe integer from 0. */
+  /** Reads a non-negative safe integer. */
   count(): number {
     const value = this.number();
     if (!Number.isSafeInteger(value) || value < 0) throw this.wrong('a non-negative integer');
@@ -88,7 +91,7 @@ export class PlainReader {
     return this.items[this.at] === null ? this.skipNull() : this.list();
   }
 
-  /** JSON text, parsed. */
+  /** Reads a string and parses it as JSON. */
   json(): unknown {
     const text = this.text();
     try {
@@ -102,7 +105,7 @@ export class PlainReader {
     return this.items.length - this.at;
   }
 
-  /** Items that are nobody's are damage too. */
+  /** Throws LOG_DAMAGED if any items are left unread. */
   end(): void {
     if (this.at !== this.items.length)
       throw damaged(`${this.what} has ${this.items.length} items, expected ${this.at}`);

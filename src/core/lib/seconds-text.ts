@@ -1,4 +1,4 @@
-/** Spans of time in estimates: `0 s`, `0.4 s`, `12 s`, `25 min`. */
+/** Formats an estimated duration: `0 s`, `0.4 s`, `12 s`, `25 min`. */
 export function secondsText(ms: number): string {
   const seconds = ms / 1000;
   if (seconds >= 120) return `${Math.round(seconds / 60)} min`;

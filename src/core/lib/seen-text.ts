@@ -1,6 +1,9 @@
-/** What is left to be seen of what a program printed for a terminal. */
+/** Reduces terminal output to the text that would remain visible on screen. */
 
-/** Of lines that were written over, as progress bars do, what stood there last. */
+/**
+ * Keeps only the final text of lines that were overwritten with carriage returns, as progress bars
+ * do.
+ */
 export function lastWritten(text: string): string {
   return text.includes('\r') ? text.split('\n').map(lastOf).join('\n') : text;
 }
@@ -12,7 +15,7 @@ function lastOf(line: string): string {
   return line.slice(line.lastIndexOf('\r', end - 1) + 1, end);
 }
 
-/** Without colours and the like: control sequences that begin with `ESC [`. */
+/** Strips colours and other control sequences that begin with `ESC [`. */
 export function withoutColours(text: string): string {
   // oxlint-disable-next-line no-control-regex -- these are what it is about
   return text.includes('\u001b') ? text.replaceAll(/\u001b\[[0-?]*[ -/]*[@-~]/g, '') : text;

@@ -1,9 +1,9 @@
-/** Words of commands that people copy into a shell: quoted where the shell would read more into them. */
+/** Quotes an argument, if necessary, for a command that users copy into a shell. */
 export function shellWord(text: string): string {
   return /^[\w./@%+:,-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`;
 }
 
-/** A file, which no program takes for an option. */
+/** Quotes a file name for the shell, prefixing `./` if it could be mistaken for an option. */
 export function shellFile(name: string): string {
   return shellWord(name.startsWith('-') ? `./${name}` : name);
 }

@@ -1,6 +1,6 @@
 const units = ['bytes', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
 
-/** Bytes as people read them: `512 MiB`, `1.5 GiB`. */
+/** Formats a byte count for display: `512 MiB`, `1.5 GiB`. */
 export function sizeText(bytes: number): string {
   let value = bytes;
   let unit = 0;

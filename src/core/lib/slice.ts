@@ -1,9 +1,9 @@
 /**
- * Long work in pieces. Counted in steps, not in time: the core has no clock, and the same events must give the same
- * plan everywhere.
+ * Splits long computations into slices. The budget is counted in steps instead of time, because the
+ * core has no clock and the same events must produce the same plan everywhere.
  */
 
-/** Steps in one piece; a step is one look at a module or a need, 20 to 100 ns. */
+/** Steps per slice. A step is one visit to a module or a dependency, about 20 to 100 ns. */
 export const STEPS_PER_SLICE = 20_000;
 
 export class Slice {
@@ -13,12 +13,15 @@ export class Slice {
     this.#left = steps;
   }
 
-  /** A new piece begins. */
+  /** Starts a new slice with a budget of `steps`. */
   refill(steps: number): void {
     this.#left = steps;
   }
 
-  /** Counts steps that were, or are about to be, taken. @returns the piece is over: the caller should yield. */
+  /**
+   * Deducts steps from the budget, before or after they are taken.
+   * @returns true if the slice is used up and the caller should yield.
+   */
   spent(steps: number): boolean {
     this.#left -= steps;
     return this.#left <= 0;
@@ -29,7 +32,7 @@ export class Slice {
   }
 }
 
-/** The result of sliced work, all at once. */
+/** Runs a sliced computation to completion without yielding and returns its result. */
 export function drained<T>(work: (slice: Slice) => Generator<undefined, T>): T {
   const generator = work(new Slice(Infinity));
   for (let next = generator.next(); ; next = generator.next())

@@ -1,9 +1,15 @@
-/** What troubles a node, as people and programs are told. Others hear of it, so its size is bounded where it is read. */
+/**
+ * A node condition, such as a full disk, as reported to users and programs. Conditions are sent to
+ * other nodes, so the decoder bounds their size.
+ */
 export interface Trouble {
-  /** Kebab-case, for programs: one of `TroubleCode`, or what a newer node says. */
+  /** A machine-readable kebab-case code: a `TroubleCode`, or an unknown code from a newer node. */
   readonly code: string;
-  /** One clause without a full stop. */
+  /** A description in one clause without a full stop. */
   readonly text: string;
-  /** Since it was first said, ms: no two clocks are compared. */
+  /**
+   * Time in ms since the condition was first reported. It is a duration so that the clocks of two
+   * nodes are never compared.
+   */
   readonly forMs: number;
 }

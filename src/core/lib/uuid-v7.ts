@@ -1,15 +1,15 @@
 const pattern = /^([0-9a-f]{8})-([0-9a-f]{4})-7[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$/i;
 
-/** The wall-clock ms that a UUIDv7 carries, or undefined for any other text. */
+/** Returns the timestamp of a UUIDv7 in wall-clock ms, or undefined for any other string. */
 export function uuidV7Time(text: string): number | undefined {
   const match = pattern.exec(text);
   return match === null ? undefined : Number.parseInt(match[1]! + match[2]!, 16);
 }
 
 /**
- * Makes a request key.
- * @param wallMs wall-clock ms, below 2^48.
- * @param random at least 10 random bytes.
+ * Creates a UUIDv7 for use as a request key.
+ * @param wallMs Wall-clock ms, below 2^48.
+ * @param random At least 10 random bytes.
  */
 export function uuidV7(wallMs: number, random: Uint8Array): string {
   const time = Math.floor(wallMs).toString(16).padStart(12, '0');

@@ -1,7 +1,8 @@
 /**
- * Version ranges of tools, in the words that npm users know: `*`, `6`, `6.x`, `1.2.3`, `>=6`, `>=6 <8`, `^1.2`, `~1.2.3`,
- * `>=6 || 5.1`. Versions are what tools print (`v24.1.0`, `6.1.1-3ubuntu5`, `Python 3.12.3`): the first dotted number in
- * the text counts, up to four places; what follows is ignored.
+ * Version ranges for tools, in npm syntax: `*`, `6`, `6.x`, `1.2.3`, `>=6`, `>=6 <8`, `^1.2`,
+ * `~1.2.3`, `>=6 || 5.1`. Versions are parsed from tool output such as `v24.1.0`, `6.1.1-3ubuntu5`
+ * or `Python 3.12.3`. The first dotted number is used, up to four components, and the rest is
+ * ignored.
  */
 type Version = readonly number[];
 type Comparator = (version: Version) => boolean;
@@ -9,7 +10,7 @@ type Comparator = (version: Version) => boolean;
 const PLACES = 4;
 const RANGE_LENGTH_MAX = 200;
 
-/** @returns undefined when the text holds no number. */
+/** Parses the first dotted number in the text, or returns undefined if there is none. */
 export function parseVersion(text: string): Version | undefined {
   const match = /\d+(?:\.\d+){0,3}/.exec(text);
   return match === null ? undefined : match[0].split('.').map(Number);
@@ -23,7 +24,7 @@ function compare(a: Version, b: Version): number {
   return 0;
 }
 
-/** First version after all those that start with `prefix`: 6 → 7, 1.2 → 1.3. */
+/** Returns the first version above all versions that start with `prefix`: 6 → 7, 1.2 → 1.3. */
 function after(prefix: Version): Version {
   return prefix.map((place, i) => (i === prefix.length - 1 ? place + 1 : place));
 }
@@ -32,7 +33,7 @@ function between(low: Version, high: Version): Comparator {
   return (version) => compare(version, low) >= 0 && compare(version, high) < 0;
 }
 
-/** `^` keeps the first place that is not 0. */
+/** Returns the exclusive upper bound of a `^` range, which fixes the first non-zero component. */
 function caretEnd(version: Version): Version {
   const first = version.findIndex((place) => place !== 0);
   return after(version.slice(0, first === -1 ? version.length : first + 1));
@@ -79,12 +80,15 @@ function parseRange(text: string): readonly (readonly Comparator[])[] | undefine
   return alternatives;
 }
 
-/** Whether the text is a range that can be matched at all. */
+/** Whether the text is a valid version range. */
 export function isVersionRange(text: string): boolean {
   return parseRange(text.trim()) !== undefined;
 }
 
-/** A tool without a readable version fits `*` only; a text that is no range fits nothing. */
+/**
+ * Whether a version satisfies a range. An unparsable version matches only `*`, and an invalid range
+ * matches nothing.
+ */
 export function versionFits(version: string, range: string): boolean {
   const alternatives = parseRange(range.trim());
   if (alternatives === undefined) return false;

@@ -1,10 +1,13 @@
-/** Wall times in words for people, by arithmetic alone: `2026-01-31 09:05:00 UTC`. */
+/** Formats wall-clock times as `2026-01-31 09:05:00 UTC` using only arithmetic. */
 const DAY_MS = 86_400_000;
 const DAYS_PER_ERA = 146_097;
-/** From 0000-03-01, where years begin here so that a leap day ends its year, to 1970-01-01. */
+/**
+ * Days from 0000-03-01 to 1970-01-01. Years start in March in this calculation, so that a leap day
+ * is the last day of its year.
+ */
 const DAYS_TO_1970 = 719_468;
 
-/** @param ms since 1970, not negative. */
+/** @param ms Non-negative milliseconds since 1970. */
 export function wallText(ms: number): string {
   const days = Math.floor(ms / DAY_MS) + DAYS_TO_1970;
   const era = Math.floor(days / DAYS_PER_ERA);

@@ -1,6 +1,6 @@
-/** A program that runs require. */
+/** A program that a run requires and that nodes should look for. */
 export interface WantedTool {
   readonly name: string;
-  /** Whether its version counts: only then is the program itself executed, to be asked. */
+  /** Whether the version matters. Only then does a node run the program to query its version. */
   readonly withVersion: boolean;
 }

@@ -1,7 +1,8 @@
 /**
- * Numbers and their text. `3.10` is a number to whoever computes with it, and a version to whoever reads it; `01067` and
- * `1234567890123456789` lose something as numbers. So a value that people wrote goes with a second one, `written`: the same,
- * with text in place of each number that JavaScript would write in another way. It is left out where there is none.
+ * A value together with the original spelling of its numbers. `3.10` may be meant as a version, and
+ * `01067` and `1234567890123456789` lose information as numbers. `written` is a copy of `value` in
+ * which each number that JavaScript would print differently is replaced by its source text. It is
+ * omitted if there is no such number.
  */
 import type { Json } from '../../records/json.ts';
 
@@ -10,12 +11,15 @@ export interface Noted {
   readonly written?: Json;
 }
 
-/** @param text of a number, as written. */
+/** Whether JavaScript prints this number exactly as it is spelled in `text`. */
 export function isAsWritten(text: string): boolean {
   return String(Number(text)) === text;
 }
 
-/** What a program gets for it: text where a number would be another one. */
+/**
+ * Parses a number, or returns the text unchanged if it would overflow, underflow or lose integer
+ * precision.
+ */
 export function numberOrText(text: string): number | string {
   const value = Number(text);
   const isHeld =
@@ -59,7 +63,11 @@ const stringOrNumber = new RegExp(
   'g',
 );
 
-/** Reads JSON. Numbers with zeros in front, as commands print them, are text. @throws SyntaxError */
+/**
+ * Parses JSON and preserves the spelling of numbers. Numbers with leading zeros, which commands may
+ * print, become strings.
+ * @throws SyntaxError
+ */
 export function parseNoted(text: string): Noted {
   const json = zerosInFront.test(text)
     ? text.replaceAll(stringOrNumber, (found) => (found.startsWith('"') ? found : `"${found}"`))
@@ -78,7 +86,10 @@ export function parseNoted(text: string): Noted {
     : { value: written };
 }
 
-/** JSON with text in place of all numbers that JavaScript would write in another way. @throws SyntaxError */
+/**
+ * Parses JSON, replacing each number that JavaScript would print differently with its source text.
+ * @throws SyntaxError
+ */
 export function parseAsWritten(text: string): Json {
   const { value, written = value } = parseNoted(text);
   return written;
@@ -86,7 +97,10 @@ export function parseAsWritten(text: string): Json {
 
 const jsonNumber = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:e[+-]?\d+)?$/i;
 
-/** For `JSON.stringify`: the number as it was written, or text where JSON has no such number. */
+/**
+ * Returns a value that `JSON.stringify` emits as the number spelled in `text`, or as a string if
+ * that is not a valid JSON number.
+ */
 export function rawNumber(text: string): unknown {
   const { rawJSON } = JSON as unknown as { readonly rawJSON: (text: string) => unknown };
   return jsonNumber.test(text) ? rawJSON(text) : text;

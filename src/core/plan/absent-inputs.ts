@@ -1,4 +1,7 @@
-/** Inputs that nobody has who is there: whoever claimed the module would look for them in vain and hand it back. */
+/**
+ * Detects inputs that no online node has. A node that claimed such a module would fail to fetch
+ * them and requeue it.
+ */
 import { specOf } from '../cell/state/accessors.ts';
 import { isNotMadeAgain, presentHolders } from '../cell/state/copies.ts';
 import { filesOf } from '../cell/spec/files.ts';
@@ -8,8 +11,9 @@ import type { CellState, ModuleRecord } from '../cell/state/state.ts';
 import { LOST_INPUTS_WAIT_MS } from './limits.ts';
 
 /**
- * What left them. What came with the run is on nodes that the log does not name, and of a result that is
- * on its way into the log it does not say yet who has it: neither counts as absent.
+ * Yields the producers of a module's unavailable inputs. Files submitted with the run and results
+ * that are not yet applied never count as unavailable, because the log does not record which nodes
+ * have them.
  */
 export function* absentSources(state: CellState, module: ModuleRecord): Generator<ModuleRecord> {
   const { run } = module;
@@ -22,8 +26,9 @@ export function* absentSources(state: CellState, module: ModuleRecord): Generato
 }
 
 /**
- * Whether to wait for them: they are made again, or whoever has them may come back. What cleans up is executed without
- * them after a while.
+ * Whether the module should wait for unavailable inputs, because they will be rebuilt or a node
+ * that has them may return. If they will not be rebuilt, as for a cleanup module, it runs without
+ * them after LOST_INPUTS_WAIT_MS.
  */
 export function waitsForInputs(state: CellState, module: ModuleRecord, now: number): boolean {
   const isPatient = now - readyAt(module) < LOST_INPUTS_WAIT_MS;

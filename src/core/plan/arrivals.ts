@@ -1,6 +1,7 @@
 /**
- * Runs that came and are not planned yet: durations, paths, order, queues, in slices, so that a large graph does not hold up the
- * leader. Small runs go before large ones.
+ * Prepares newly submitted runs for planning: computes durations, paths and order, and fills the
+ * queues. The work is sliced so that a large graph does not block the leader. Small runs are
+ * prepared before large ones.
  */
 import { isRunFinal, type CellState, type RunRecord } from '../cell/state/state.ts';
 import type { RunNumber } from '../lib/ids.ts';
@@ -10,17 +11,23 @@ import { bestRanks } from './order-search.ts';
 import type { Placer } from './placer.ts';
 import type { ReadyModules } from './ready.ts';
 
-/** Steps for one module that is put into its queue, and for one run whatever its size. */
+/** Cost in `Slice` steps of enqueuing one module, and the fixed cost per run. */
 const QUEUE_STEPS = 10;
 const RUN_STEPS = 50;
 
 export class Arrivals {
-  /** Oldest first, with what is left to do for them. */
+  /** The remaining preparation work of each run, oldest first. */
   private readonly small = new Map<RunNumber, Generator<undefined, void>>();
   private readonly large = new Map<RunNumber, Generator<undefined, void>>();
-  /** What is left to do for lists of items whose run is planned already, each under a key of its own. */
+  /**
+   * Remaining work to enqueue the `foreach` items of runs that are already planned. Each list has
+   * its own key object.
+   */
   private readonly items = new Map<{ readonly run: RunNumber }, Generator<undefined, void>>();
-  /** Counts runs that came, so that a long search learns of one that came and went between two of its slices. */
+  /**
+   * Counts added runs, so that a long order search can detect a run that arrived and finished
+   * between two of its slices.
+   */
   private added = 0;
   private readonly slice = new Slice(0);
   private readonly stepsPerSlice: number;
@@ -50,7 +57,10 @@ export class Arrivals {
     (isLarge ? this.large : this.small).set(run.number, this.arrive(state, run));
   }
 
-  /** Items of a `foreach`, ready all at once. While their run is looked at that finds them. */
+  /**
+   * Enqueues the items of a `foreach`, which all become ready at once. If the run is still being
+   * prepared, that pass finds them instead.
+   */
   addItems(state: CellState, run: RunRecord, first: number, count: number): void {
     if (isRunFinal(run.phase) || this.small.has(run.number) || this.large.has(run.number)) return;
     this.items.set({ run: run.number }, this.enqueueItems(state, run, first, count));
@@ -62,7 +72,7 @@ export class Arrivals {
     for (const key of this.items.keys()) if (key.run === run) this.items.delete(key);
   }
 
-  /** Does a slice of the work. */
+  /** Performs one slice of the pending work. */
   advance(): void {
     for (const arrivals of [this.small, this.items, this.large]) {
       this.slice.refill(this.stepsPerSlice);
@@ -86,8 +96,9 @@ export class Arrivals {
   }
 
   /**
-   * The states of modules may change between two slices. Until the run is added to the ready ones their events are
-   * ignored, since the walk over all modules comes after; from then on events and walk queue what is ready, each once.
+   * Prepares one run. Module states may change between slices. Module events are ignored until the
+   * run is added to the ready set, because the scan of all modules comes later. After that, both
+   * events and the scan enqueue ready modules, each exactly once.
    */
   private *arrive(state: CellState, run: RunRecord): Generator<undefined, void> {
     const { number, spec, modules, childStart } = run;

@@ -1,26 +1,33 @@
-/** When a node that is full will have room: from what runs there, and from those that wait for it already. */
+/**
+ * Predicts when a full node will have capacity, from the modules that run there and those already
+ * waiting for it.
+ */
 import type { Requirement } from '../cell/spec/matching.ts';
 
 type Size = Pick<Requirement, 'milliCpu' | 'memory'>;
 
-/** Room that comes back. */
+/** Capacity that is expected to be released. */
 export interface Release extends Size {
-  /** From now. */
+  /** Time from now until the release. */
   readonly inMs: number;
 }
 
 /**
- * How much longer something runs. What takes longer than predicted is taken to go on for as long as it is late already: so
- * whoever waits for it gives up once the wait has cost about what going elsewhere costs, and loses at most twice that.
+ * Estimates the remaining time of an execution. An overdue execution is assumed to continue for as
+ * long as it is already late. A waiting module therefore gives up once the wait has cost about as
+ * much as moving to another node, and loses at most twice that.
  */
 export function remainingMs(now: number, startedAt: number, lastsMs: number): number {
   return Math.abs(startedAt + lastsMs - now);
 }
 
-/** Served in the order in which they came: nobody takes room that an earlier one waits for. */
+/**
+ * The projected capacity of one node, allocated first come, first served: a module never takes
+ * capacity that an earlier one is waiting for.
+ */
 export class Backlog {
   private readonly releases: Release[];
-  /** Free from `fromMs` on, less than nothing when more is promised than there is. */
+  /** CPU that is free from `fromMs` on. It is negative if the node is overcommitted. */
   private milliCpu: number;
   private memory: number;
   private fromMs = 0;
@@ -31,7 +38,10 @@ export class Backlog {
     this.releases = releases.toSorted((a, b) => a.inMs - b.inMs);
   }
 
-  /** @returns ms until there is room for this behind all that wait; Infinity when what runs leaves too little. */
+  /**
+   * Returns the time in ms until this size fits, behind all waiting modules, or Infinity if it
+   * never will.
+   */
   waitMs({ milliCpu, memory }: Size): number {
     let freeCpu = this.milliCpu;
     let freeMemory = this.memory;
@@ -46,14 +56,14 @@ export class Backlog {
     return isEnough() ? waitMs : Infinity;
   }
 
-  /** Somebody begins there now. */
+  /** Records a module that starts on the node now. */
   begin({ milliCpu, memory }: Size, lastsMs: number): void {
     this.milliCpu -= milliCpu;
     this.memory -= memory;
     this.insert({ inMs: lastsMs, milliCpu, memory });
   }
 
-  /** Somebody waits for its room, which it gets after `waitMs`. */
+  /** Records a waiting module that gets its capacity after `waitMs`. */
   queue({ milliCpu, memory }: Size, waitMs: number, lastsMs: number): void {
     while (this.releases.length > 0 && this.releases[0]!.inMs <= waitMs) {
       const release = this.releases.shift()!;

@@ -1,6 +1,7 @@
 /**
- * How long modules will take, as far as anybody knows, and how much work lies behind each. Written as generators: a
- * leader works on a large graph in slices and does other things between them; whoever has time drains them at once.
+ * Estimates module durations and the remaining path behind each module. The functions are
+ * generators so that a leader can process a large graph in slices. Other callers run them to
+ * completion with `drained`.
  */
 import { specOf } from '../cell/state/accessors.ts';
 import { learnedDurationMs } from '../cell/state/duration-history.ts';
@@ -8,32 +9,35 @@ import type { CellState, ModuleRecord } from '../cell/state/state.ts';
 import type { ModuleSpec, RunSpec } from '../cell/spec/types.ts';
 import { drained, type Slice } from '../lib/slice.ts';
 
-/** For a run of which nothing is known. */
+/** Assumed duration of a module when no module of its run has a known duration. */
 export const UNKNOWN_DURATION_MS = 1_000;
 
 export type Graph = readonly Pick<ModuleSpec, 'needs' | 'durationMs'>[];
 
-/** Modules between two looks at the slice. */
+/** Number of modules processed between checks of the slice budget. */
 const CHUNK = 1_000;
-/** Elements of a new array that cost one step: fresh memory is handed out page by page, when it is first touched. */
+/**
+ * Elements of a new array per step. Allocation has a cost because fresh memory is paged in on first
+ * access.
+ */
 const NEW_PER_STEP = 8;
 
 /** How long each module of a graph is expected to take. */
 export interface Durations {
   readonly eachMs: Float64Array;
-  /** For those of which nothing is known. */
+  /** The duration assumed for modules with no declared or learned duration. */
   readonly averageMs: number;
 }
 
-/** Declared or learned; undefined when nothing is known of it. */
+/** Returns the declared or learned duration of a module, or undefined if it has neither. */
 export function knownDurationMs(state: CellState, module: ModuleRecord): number | undefined {
   const { durationMs, name } = specOf(module);
   return durationMs > 0 ? durationMs : learnedDurationMs(state, module.run.spec.name, name);
 }
 
 /**
- * Per module: the declared duration, else what `learned` knows, else the average of its siblings that are known, else
- * UNKNOWN_DURATION_MS.
+ * Returns the expected duration of each module: the declared one, else the average of the declared
+ * durations in the graph, else UNKNOWN_DURATION_MS.
  */
 export function expectedDurations(modules: Graph): Float64Array {
   return drained((slice) => durationsInSlices(modules, () => undefined, slice)).eachMs;
@@ -80,8 +84,8 @@ function* durationsInSlices(
 }
 
 /**
- * Per module: its own duration plus the longest path of those that come after it. The bigger, the sooner it should
- * start.
+ * Returns the remaining path of each module: its own duration plus the longest path through its
+ * dependents. Modules with longer paths should start first.
  */
 export function remainingPaths(
   modules: Graph,
@@ -91,7 +95,10 @@ export function remainingPaths(
   return drained((slice) => remainingInSlices(modules, durations, childStart, slice));
 }
 
-/** From the last modules towards the first: each is final when all that need it are. */
+/**
+ * Computes the remaining paths in reverse topological order. A module's path is final once those of
+ * all its dependents are.
+ */
 export function* remainingInSlices(
   modules: Graph,
   durations: Float64Array,

@@ -1,24 +1,28 @@
 /**
- * What a module costs on a node: the wait for room there, the time to bring the inputs that the node lacks, the work. The
- * least sum wins (as in Dask's choice of a worker: occupancy, then bytes over bandwidth).
+ * The estimated cost of running a module on a node: waiting for capacity, fetching missing inputs,
+ * and the work itself. The node with the lowest sum wins, as in Dask's worker selection (occupancy,
+ * then bytes divided by bandwidth).
  */
 import { BYTES_PER_SECOND_UNKNOWN } from './limits.ts';
 
 export interface Estimate {
-  /** Until the node has room; Infinity when nobody knows. */
+  /** Time until the node has capacity, or Infinity if unknown. */
   readonly waitMs: number;
   /** Size of the inputs that the node does not have. */
   readonly bytes: number;
-  /** As the node measured it, or BYTES_PER_SECOND_UNKNOWN. */
+  /** The node's measured download rate, or BYTES_PER_SECOND_UNKNOWN. */
   readonly bytesPerSecond: number;
-  /** How long these inputs take to get there, behind what is on its way already. */
+  /** Time to fetch the missing inputs, after the transfers already in progress. */
   readonly moveMs: number;
-  /** Declared, learned, or the average of its run: the same on every node. */
+  /**
+   * The module's declared or learned duration, or the average of its run. It is the same on every
+   * node.
+   */
   readonly predictedMs: number;
   readonly sumMs: number;
 }
 
-/** @param bytesPerSecond 0 = the node has not measured it. */
+/** Returns the measured download rate, or a default if it is 0 (not measured yet). */
 export function knownSpeed(bytesPerSecond: number): number {
   return bytesPerSecond > 0 ? bytesPerSecond : BYTES_PER_SECOND_UNKNOWN;
 }

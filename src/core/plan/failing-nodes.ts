@@ -1,13 +1,16 @@
 /**
- * Nodes on which modules fail quickly, one after the other, though others execute the same pipelines well. Such a node is
- * always free, so it would draw all the work and fail it. It is avoided for a while, then tried with one module at a time: a
- * success brings it back, a failure doubles the while.
+ * Detects nodes where modules fail quickly and repeatedly although other nodes run the same
+ * pipelines successfully. Such a node is always free, so it would attract all the work and fail it.
+ * The planner avoids it for a while, then probes it with one module at a time. A success restores
+ * the node, and a failure doubles the backoff.
  *
- * A pipeline that is simply wrong fails everywhere and says nothing about a node. So what counts is how likely so many failures
- * in a row would be by chance if the node were like the others: (f + 1) / (f + s + 4) for each, where f modules of the pipeline
- * failed elsewhere and s succeeded. What is held against a node is taken back as soon as its pipelines fail elsewhere too.
+ * A broken pipeline fails everywhere and is no evidence against a node. The test is therefore the
+ * probability of the failure streak on a healthy node: (f + 1) / (f + s + 4) per failure, where f
+ * modules of the pipeline failed on other nodes and s succeeded. A node is cleared as soon as its
+ * pipelines fail elsewhere too.
  *
- * The leader's memory, fed by what it applies; a new leader begins anew.
+ * This state lives in the leader's memory and is built from applied entries. A new leader starts
+ * empty.
  */
 import type { CellState, ModuleRecord } from '../cell/state/state.ts';
 import type { CellEvent } from '../cell/spec/types.ts';
@@ -21,51 +24,54 @@ import {
   QUICK_FAILURE_MS_MAX,
 } from './limits.ts';
 
-/** What came of the modules of one pipeline. */
+/** Success and failure counts for the modules of one pipeline. */
 interface Tally {
   succeeded: number;
   failed: number;
 }
 
-/** On all nodes, and on each. */
+/** The counts of one pipeline, in total and per node. */
 interface Comparison extends Tally {
   readonly nodes: Map<NodeId, Tally>;
 }
 
-/** Quick failures without a success between them. */
+/** A streak of quick failures with no success in between. */
 interface Row {
-  /** Modules, by pipeline. */
+  /** Number of failed modules by pipeline name. */
   readonly failures: Map<string, number>;
-  /** How often it was avoided for them. */
+  /** How many times this streak has caused the node to be avoided. */
   times: number;
-  /** Wall ms: since when it is avoided or tried, and until when it is not tried. */
+  /** Wall-clock ms at which the node was first avoided. `until` is when it may next be probed. */
   since: number;
   until: number;
-  /** A module was sent there to see. */
+  /** Whether a probe module has been sent to the node. */
   isTried: boolean;
 }
 
 interface Suspect {
   readonly bootId: string;
-  /** Failures of several pipelines, which say nothing while there is only one. They end with any success. */
+  /**
+   * The streak across all pipelines. It only counts once it covers more than one pipeline, and any
+   * success resets it.
+   */
   whole: Row;
-  /** Failures of each pipeline, by its name. They end with a success of the same pipeline. */
+  /** The streak of each pipeline, by name. A success of the same pipeline resets it. */
   readonly pipelines: Map<string, Row>;
 }
 
-/** A node that is avoided, or tried. */
+/** A node that is being avoided or probed. */
 export interface FailingNode {
   readonly nodeId: NodeId;
-  /** Wall ms; `until` may have passed: then it is given one module at a time. */
+  /** Wall-clock ms. Once `until` has passed, the node is given one module at a time. */
   readonly since: number;
   readonly until: number;
-  /** Modules that failed in a row, by pipeline. */
+  /** Number of consecutive module failures by pipeline name. */
   readonly failures: ReadonlyMap<string, number>;
-  /** For all pipelines, not only for these. */
+  /** Whether the node is avoided for all pipelines, not only those in `failures`. */
   readonly isWhole: boolean;
 }
 
-/** Codes of failures that may be the fault of the machine. */
+/** Error codes of failures that may be caused by the node. */
 const blamedCodes: ReadonlySet<string> = new Set([
   'MODULE_EXIT',
   'MODULE_SIGNAL',
@@ -73,7 +79,10 @@ const blamedCodes: ReadonlySet<string> = new Set([
   'MODULE_THREW',
   'MODULE_SPAWN',
 ]);
-/** Outcomes of which a tally knows: then all so far count half, so that it follows what happens now. */
+/**
+ * When a tally reaches this many outcomes, its counts are halved so that recent outcomes weigh
+ * more.
+ */
 const TALLY_MAX = 64;
 
 function newRow(): Row {
@@ -87,7 +96,7 @@ function forgetOldest<K>(map: Map<K, unknown>, sizeMax: number): void {
 }
 
 export class FailingNodes {
-  /** By pipeline; the one of which nothing was heard for longest comes first. */
+  /** Counts by pipeline name, least recently updated first. */
   private readonly comparisons = new Map<string, Comparison>();
   private readonly suspects = new Map<NodeId, Suspect>();
 
@@ -100,13 +109,13 @@ export class FailingNodes {
     return this.suspects.size > 0;
   }
 
-  /** A process that was started again may be well. */
+  /** Clears a node's failure history if it has restarted, because the restart may have fixed it. */
   opened(state: CellState, node: NodeId): void {
     const session = state.sessions.get(state.sessionOfNode.get(node) ?? 0);
     if (this.suspects.get(node)?.bootId !== session?.bootId) this.suspects.delete(node);
   }
 
-  /** Something happened to a module. */
+  /** Updates the counts when a module changes phase. */
   onModule(
     state: CellState,
     module: ModuleRecord,
@@ -115,18 +124,20 @@ export class FailingNodes {
     const { nodeId, outcome, reusedFrom, executions } = module;
     if (nodeId === '' || outcome === null) return;
     if (phase === 'succeeded' && reusedFrom === 0) this.succeeded(module.run.spec.name, nodeId);
-    // Handed back for other reasons it is ready as well, with the outcome of an earlier attempt.
+    // A module that was requeued for another reason is also `ready` and still has the outcome of an
+    // earlier attempt, so compare the fence.
     const hasFailed =
       phase === 'failed' || (phase === 'ready' && executions.at(-1)?.fence === fence);
     if (!hasFailed || outcome.ok || !blamedCodes.has(outcome.error?.code ?? '')) return;
-    // The same module again says nothing new about the node.
+    // A repeated failure of the same module is no new evidence against the node.
     if (executions.some((other) => other.nodeId === nodeId && other.fence !== fence)) return;
     this.failed(state, module.run.spec.name, nodeId, outcome.durationMs, at);
   }
 
   /**
-   * A module of this pipeline is sent there.
-   * @returns what is not to follow it for now: all modules, or those of its pipeline.
+   * Records that a module of this pipeline was placed on the node.
+   * @returns which modules to withhold from the node if this one is a probe: all, or those of the
+   * same pipeline.
    */
   placed(node: NodeId, pipeline: string, now: number): 'all' | 'pipeline' | undefined {
     const suspect = this.suspects.get(node);
@@ -142,7 +153,7 @@ export class FailingNodes {
     return tried;
   }
 
-  /** Pipelines whose modules had better not go to some node. */
+  /** Returns the names of the pipelines for which at least one node is being avoided. */
   avoiding(now: number): Set<string> {
     const names = new Set<string>();
     for (const [node, { pipelines }] of this.suspects)
@@ -150,19 +161,19 @@ export class FailingNodes {
     return names;
   }
 
-  /** Whether modules of this pipeline had better go elsewhere. */
+  /** Whether modules of this pipeline should avoid the node. */
   avoids(node: NodeId, pipeline: string, now: number): boolean {
     const row = this.suspects.get(node)?.pipelines.get(pipeline);
     return row !== undefined && row.until > now && this.isFailing(node, row);
   }
 
-  /** Whether all modules had. */
+  /** Whether modules of all pipelines should avoid the node. */
   avoidsAll(node: NodeId, now: number): boolean {
     const row = this.suspects.get(node)?.whole;
     return row !== undefined && row.until > now && this.isFailing(node, row);
   }
 
-  /** Wall ms at which the next one is tried, Infinity for none. */
+  /** Returns the wall-clock ms of the next probe, or Infinity if none is scheduled. */
   nextAt(now: number): number {
     let next = Infinity;
     for (const { whole, pipelines } of this.suspects.values())
@@ -171,7 +182,7 @@ export class FailingNodes {
     return next;
   }
 
-  /** For people. */
+  /** Lists the avoided and probed nodes for display. */
   list(now: number): FailingNode[] {
     const list: FailingNode[] = [];
     for (const [nodeId, { whole, pipelines }] of this.suspects) {
@@ -222,7 +233,8 @@ export class FailingNodes {
     for (const row of [own, suspect.whole]) {
       row.failures.set(pipeline, (row.failures.get(pipeline) ?? 0) + 1);
       forgetOldest(row.failures, COMPARED_PIPELINES_MAX);
-      // One that was under way when it came to be avoided says nothing new.
+      // Ignore executions that were already in progress when the node was first avoided. They are
+      // no new evidence.
       if (row.until > now && !row.isTried) continue;
       row.isTried = false;
       const isOne = row === suspect.whole && row.failures.size === 1;
@@ -251,7 +263,7 @@ export class FailingNodes {
     all[what]++;
   }
 
-  /** Whether so many failures in a row are unlikely on a node that is like the others. */
+  /** Whether this failure streak would be unlikely on a healthy node. */
   private isFailing(node: NodeId, { failures }: Row): boolean {
     let chance = 1;
     for (const [pipeline, count] of failures) {
@@ -259,7 +271,8 @@ export class FailingNodes {
       const own = all?.nodes.get(node);
       const succeeded = (all?.succeeded ?? 0) - (own?.succeeded ?? 0);
       const failed = (all?.failed ?? 0) - (own?.failed ?? 0);
-      // Where it fails elsewhere too, more failures here than outcomes there say only that this node was quicker.
+      // If the pipeline also fails elsewhere, failures here beyond the number of outcomes elsewhere
+      // only show that this node fails faster.
       const counted = failed === 0 ? count : Math.min(count, succeeded + failed + 1);
       chance *= ((failed + 1) / (failed + succeeded + 4)) ** counted;
     }

@@ -1,4 +1,7 @@
-/** Claims of runs whose Submit is on its way into the log: they hold room until they are applied, or never will be. */
+/**
+ * Tracks the claims of runs whose Submit is proposed but not yet applied. They reserve capacity
+ * until they are applied or abandoned.
+ */
 import { newRun } from '../cell/state/run-record.ts';
 import { specProblem } from '../cell/spec/run-spec.ts';
 import type { CellState, RunRecord } from '../cell/state/state.ts';
@@ -6,10 +9,16 @@ import type { ClaimItem, Command } from '../cell/spec/types.ts';
 import { runOfEntry, type LogIndex, type RunNumber } from '../lib/ids.ts';
 import type { Holding, Unapplied } from './unapplied.ts';
 
-/** In a larger run the first claims are a small part of all that follows. */
+/**
+ * Larger runs are not planned ahead, because their first claims are a small part of the total work.
+ */
 const FORESEEN_MODULES_MAX = 64;
 
-/** The run as its Submit will make it at `index`. @returns undefined for one that makes none, that is not worth it, or that may have to wait for its group. */
+/**
+ * Builds the run that the Submit at `index` will create.
+ * @returns undefined if the Submit creates no run, or the run is too large or may have to wait for
+ * its concurrency group.
+ */
 export function foreseenRun(
   state: CellState,
   { spec, requestKey, now }: Extract<Command, { type: 'submit' }>,
@@ -34,19 +43,19 @@ export interface First {
 
 export class FirstClaims {
   private readonly unapplied: Unapplied;
-  /** By the number that the run will have, if nothing else gets it. */
+  /** Claims by the run number that the Submit is expected to get. */
   private readonly runs = new Map<RunNumber, readonly First[]>();
 
   constructor(unapplied: Unapplied) {
     this.unapplied = unapplied;
   }
 
-  /** @param claims that hold what they need already. */
+  /** @param claims Claims whose capacity is already reserved. */
   add(run: RunNumber, claims: readonly First[]): void {
     if (claims.length > 0) this.runs.set(run, [...(this.runs.get(run) ?? []), ...claims]);
   }
 
-  /** Gives back what some claims hold: the state knows of them now, or nobody ever will. */
+  /** Releases the reservations of the matching claims, once they have been applied or abandoned. */
   end(run: RunNumber, which: (item: ClaimItem) => boolean): void {
     const list = this.runs.get(run);
     if (list === undefined) return;

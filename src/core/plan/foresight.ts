@@ -1,28 +1,32 @@
 /**
- * Plan on append, act on commit: what the results that are on their way into the log will bring, as far as planning needs
- * it. The claims that they make possible are appended right behind them, so that a dependent step costs one commit and not
- * two. Nothing is ever done because of this table: the reducer looks at each claim again once the results before it are
- * applied, and only a committed claim is assigned. A result that turns out not to count is simply forgotten here.
+ * Speculative planning: predicts the effect of results that are proposed but not yet applied. The
+ * claims that they enable are appended directly behind them, so a dependent module costs one commit
+ * instead of two. The prediction never causes an action by itself. The reducer checks each claim
+ * again after applying the earlier results, and only committed claims are assigned. If a result is
+ * rejected, its prediction is dropped.
  */
 import { specOf } from '../cell/state/accessors.ts';
 import { followsSuccess } from '../cell/state/conditions.ts';
 import type { ModuleRecord } from '../cell/state/state.ts';
 import type { Holding, Unapplied } from './unapplied.ts';
 
-/** What more modules wait for is planned on when it is applied: to look at them all would hold up the result. */
+/**
+ * A module with more dependents than this is not planned ahead, because visiting them all would
+ * delay its result.
+ */
 const FORESEEN_CHILDREN_MAX = 1000;
 
 interface Ending {
-  /** What it will give back; undefined when it has done so. */
+  /** The resources that the result will release, or undefined if they are already released. */
   holding: Holding | undefined;
-  /** Those that need it count it as met. */
+  /** Whether dependents count this dependency as met. */
   readonly meets: boolean;
 }
 
 export class Foresight {
-  /** Modules whose execution has ended, as a result says that is not committed yet. */
+  /** Modules that have finished according to a result that is not yet committed. */
   private readonly ended = new Map<ModuleRecord, Ending>();
-  /** Needs of a waiting module that will be met. */
+  /** For each waiting module, the number of its dependencies that pending results will meet. */
   private readonly met = new Map<ModuleRecord, number>();
   private readonly unapplied: Unapplied;
 
@@ -40,8 +44,10 @@ export class Foresight {
   }
 
   /**
-   * @param module has a live claim, whose result is proposed. @param holds it still has the room that it was given.
-   * @returns the modules that wait for nothing else.
+   * Records a proposed result.
+   * @param module A module with a live claim.
+   * @param holds Whether the claim still holds its capacity.
+   * @returns the dependents that have no other unmet dependencies.
    */
   foresee(module: ModuleRecord, ok: boolean, holds: boolean): ModuleRecord[] {
     if (this.ended.has(module)) return [];
@@ -56,7 +62,7 @@ export class Foresight {
     return children.filter((child) => this.isReady(child));
   }
 
-  /** The result was applied, one way or another, or never will be: the state itself says how things are. */
+  /** Drops the prediction for a module once its result has been applied, rejected or lost. */
   drop(module: ModuleRecord): void {
     const ending = this.ended.get(module);
     if (ending === undefined) return;
@@ -70,7 +76,9 @@ export class Foresight {
     }
   }
 
-  /** Its claim has given back what it held before the result in sight was applied. */
+  /**
+   * Records that the module's claim released its capacity before the pending result was applied.
+   */
   freed(module: ModuleRecord): void {
     const ending = this.ended.get(module);
     if (ending !== undefined) this.giveBack(ending);
@@ -81,14 +89,15 @@ export class Foresight {
     ending.holding = undefined;
   }
 
-  /** Its result is in sight. */
+  /** Whether the module has a proposed result that is not yet applied. */
   isEnding(module: ModuleRecord): boolean {
     return this.ended.has(module);
   }
 
-  /** Not ready in the state, but as soon as the results in sight are applied. */
+  /** Whether a waiting module will become ready when the pending results are applied. */
   isReady(module: ModuleRecord): boolean {
-    // With a barrier it begins with its wave, which is seen when the last result of the wave before is applied.
+    // Runs with a wave barrier are excluded, because a wave only starts when the last result of the
+    // previous wave is applied.
     return (
       module.phase === 'waiting' &&
       module.run.waves === null &&
@@ -100,7 +109,10 @@ export class Foresight {
   }
 }
 
-/** For an item it is not foreseen that it is the last one. */
+/**
+ * Counts the dependents of a module. A `foreach` item counts as having none, because the planner
+ * does not predict which item finishes last.
+ */
 function childCount({ run, index, item }: ModuleRecord): number {
   return item !== -1 ? 0 : run.childStart[index + 1]! - run.childStart[index]!;
 }

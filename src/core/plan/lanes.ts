@@ -1,6 +1,7 @@
 /**
- * A run on so many equal lanes, each of which executes one module at a time. This is what the planner does with a run
- * that is alone and whose modules are all of one size, at a hundredth of the cost of a rehearsal.
+ * A simplified schedule simulation on identical lanes, each running one module at a time. It
+ * matches the planner for a run that has the cluster to itself and modules of equal size, at about
+ * a hundredth of the cost of a full dry run.
  */
 import { specOf } from '../cell/state/accessors.ts';
 import { totalMilliCpu, type Requirement } from '../cell/spec/matching.ts';
@@ -17,7 +18,7 @@ import { Heap } from '../lib/heap.ts';
 import type { Slice } from '../lib/slice.ts';
 import type { Graph } from './durations.ts';
 
-/** Steps for one module that goes through two heaps. */
+/** Cost in `Slice` steps of passing one module through both heaps. */
 const MODULE_STEPS = 6;
 
 export interface Lanes {
@@ -29,13 +30,15 @@ export interface Lanes {
 
 export interface Played {
   readonly makespanMs: number;
-  /** Per module, from the start of the play. */
+  /** End time of each module, relative to the start of the simulation. */
   readonly endsMs: Float64Array;
 }
 
 /**
- * @returns undefined where lanes would not tell what happens: the modules differ in how many of them a node takes, more
- * than their needs holds them back, their number is not known yet, some have ended, or other runs use the nodes.
+ * Builds the lane model of a run.
+ * @returns undefined if the model would be inaccurate: modules differ in size, are constrained by
+ * more than their dependencies, use `foreach` or have already finished, or other runs are using the
+ * nodes.
  */
 export function* lanesOf(
   state: CellState,
@@ -84,14 +87,15 @@ function atOnce(session: SessionRecord, requirement: Requirement): number {
   return Math.floor(Math.min(byCpu, byMemory));
 }
 
-/** What one `play` costs. */
+/** Returns the cost of one call to `play` in `Slice` steps. */
 export function stepsOfPlay({ modules, childList }: Pick<Lanes, 'modules' | 'childList'>): number {
   return (1 + MODULE_STEPS) * modules.length + childList.length;
 }
 
 /**
- * A lane that is free takes the ready module of the highest rank, among equals the first in the file.
- * @param direction `backward` plays the run from its end, as if each module needed those that need it.
+ * Simulates the run. A free lane takes the ready module with the highest rank, with ties broken by
+ * file order.
+ * @param direction `backward` simulates from the end of the run, with all dependencies reversed.
  */
 export function* play(
   { modules, childStart, childList, count }: Lanes,

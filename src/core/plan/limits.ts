@@ -1,56 +1,91 @@
-/** Bounds of planning and of what is said about it. */
+/** Limits for the planner and its explanations. */
 
-/** Names written out in one sentence; the others are counted. */
+/** Maximum number of names listed in one sentence. The rest are shown as a count. */
 export const NAMES_SHOWN_MAX = 4;
-/** Kinds of ready modules that one explanation of a run tells apart. */
+/** Maximum number of groups of ready modules in the explanation of a run. */
 export const EXPLAIN_GROUPS_MAX = 20;
-/** Modules that are looked at to tell how many go first. */
+/** Maximum number of modules scanned to count those with a higher priority. */
 export const EXPLAIN_SCAN_MODULES_MAX = 20_000;
-/** Names of modules listed in one such group. */
+/** Maximum number of module names listed per group in an explanation. */
 export const EXPLAIN_GROUP_NAMES_MAX = 100;
-/** Modules that take too long for which a node is looked for in one plan. */
+/** Maximum number of stragglers for which one plan looks for a hedge node. */
 export const STRAGGLER_LOOKS_MAX = 64;
-/** Bytes of blobs that a node is taken to receive in a second before it has measured it: a network of 1 Gbit/s, about. */
+/** Download rate assumed for a node that has not measured its own: roughly 1 Gbit/s. */
 export const BYTES_PER_SECOND_UNKNOWN = 100 * 1024 * 1024;
-/** What is moved in less time than this on the slowest node does not decide where a module goes: it takes as long to start. */
+/**
+ * Inputs that the slowest node fetches faster than this do not affect placement, because starting a
+ * module takes about as long.
+ */
 export const MOVE_MS_MIN = 40;
-/** A module waits at most so long for nodes that have its inputs and are full, while others have room. */
+/**
+ * Maximum time that a module waits for a full node that has its inputs while other nodes have
+ * capacity.
+ */
 export const HOLDER_WAIT_MS_MAX = 10 * 60_000;
-/** Modules that are left waiting in this way in one plan; others go where there is room. */
+/**
+ * Maximum number of modules that one plan leaves waiting for a better node. The rest go to any node
+ * with capacity.
+ */
 export const HOLDER_WAITS_MAX = 100;
-/** A module waits at most so long for a node on which it has not failed, while one on which it has failed has room. */
+/**
+ * Maximum time that a module waits for a node where it has not failed, while a node where it has
+ * failed has capacity.
+ */
 export const ELSEWHERE_WAIT_MS_MAX = 10_000;
-/** How often it is looked whether such a module had better go elsewhere by now. */
+/** Interval at which the planner reconsiders modules that are waiting for a better node. */
 export const HOLDER_LOOK_MS = 250;
-/** Smaller inputs are not remembered to have been fetched. */
+/** Inputs smaller than this are not tracked as fetched. */
 export const FETCHED_BYTES_MIN = 1024 * 1024;
-/** Inputs of which the leader remembers who fetched them; the oldest are forgotten. */
+/**
+ * Maximum number of inputs for which the leader tracks the nodes that fetched them. The oldest are
+ * evicted.
+ */
 export const FETCHED_FILES_MAX = 10_000;
-/** Nodes remembered for one of them. */
+/** Maximum number of nodes tracked per fetched input. */
 export const FETCHED_NODES_MAX = 64;
-/** Modules that are executed and of which it is remembered why they went where they are; the oldest are forgotten. */
+/**
+ * Maximum number of running modules whose placement decision is kept for `explain`. The oldest are
+ * evicted.
+ */
 export const PLACEMENTS_MAX = 10_000;
-/** Nodes that are compared for people; of more, those that have some of the inputs, and the one that was chosen. */
+/**
+ * Maximum number of nodes compared in a placement explanation. Larger clusters show only the chosen
+ * node and nodes that have some of the inputs.
+ */
 export const PLACEMENT_NODES_MAX = 8;
-/** A module whose inputs nobody has who is there is looked at again after this. */
+/** Interval at which the planner rechecks a module whose inputs are on no online node. */
 export const INPUTS_LOOKED_MS = 1_000;
-/** What cleans up, or goes on after a failure, waits so long for nodes that have its inputs, and then does without. */
+/**
+ * Time that a cleanup module, or one that continues after a failure, waits for unavailable inputs
+ * before it runs without them.
+ */
 export const LOST_INPUTS_WAIT_MS = 15_000;
-/** A module that fails later than this after its start is not held against its node. */
+/** A failure after a longer run time than this does not count against the node. */
 export const QUICK_FAILURE_MS_MAX = 10_000;
-/** A node is avoided when so many failures in a row would be less likely than this on a node that is like the others. */
+/**
+ * A node is avoided when the probability of its failure streak on a healthy node falls below this
+ * value.
+ */
 export const FAILING_CHANCE_MAX = 0.001;
-/** A node on which modules fail is avoided for so long at first; each time that it fails again, for twice as long. */
+/** Initial time for which a failing node is avoided. It doubles after each failed probe. */
 export const AVOIDED_MS_MIN = 5_000;
-/** It is avoided for so long at most before it is tried again. */
+/** Maximum time for which a failing node is avoided before it is probed again. */
 export const AVOIDED_MS_MAX = 5 * 60_000;
-/** Pipelines of which it is remembered how they fare on each node; the oldest are forgotten. */
+/** Maximum number of pipelines whose per-node outcomes are tracked. The oldest are evicted. */
 export const COMPARED_PIPELINES_MAX = 200;
-/** Nodes that are compared for one of them. */
+/** Maximum number of nodes whose outcomes are tracked per pipeline. */
 export const COMPARED_NODES_MAX = 1_000;
-/** Runs that are passed over in one plan since only nodes that are avoided have room for them; others of the same requirements wait for the next one. */
+/**
+ * Maximum number of runs that one plan skips because only avoided nodes have capacity for them.
+ * Further runs with the same requirements wait for the next plan.
+ */
 export const PASSED_OVER_MAX = 100;
-/** Steps that the search for a better order of one run takes, about: a tenth of a second of cpu, in slices. */
+/**
+ * Approximate step budget of the order search for one run: about 0.1 s of CPU, spread over slices.
+ */
 export const SEARCH_STEPS_MAX = 2_000_000;
-/** Steps of that search for each ms by which the run could be shorter at best: it costs a few hundredths of what it may gain. */
+/**
+ * Search steps allowed per ms that the run could at best be shortened. This limits the search to a
+ * few percent of the possible gain.
+ */
 export const SEARCH_STEPS_PER_MS = 500;

@@ -1,4 +1,4 @@
-/** How much of a module's inputs a node would have to fetch: the files that it needs and is not known to have. */
+/** Data locality: computes how much of a module's input data a node would have to fetch. */
 import { specOf } from '../cell/state/accessors.ts';
 import { filesOf, filesOfParam } from '../cell/spec/files.ts';
 import { listedFile, producersOf } from '../cell/state/foreach.ts';
@@ -8,26 +8,32 @@ import type { Cid, NodeId } from '../lib/ids.ts';
 import { own } from '../lib/own.ts';
 import { FETCHED_BYTES_MIN, FETCHED_FILES_MAX, FETCHED_NODES_MAX } from './limits.ts';
 
-/** Bytes by node; a node that is not in it has none of them. */
+/**
+ * The total size of a module's inputs, and how many of those bytes each node has. Nodes missing
+ * from `here` have none.
+ */
 export interface InputPlaces {
   readonly totalBytes: number;
   readonly here: ReadonlyMap<NodeId, number>;
-  /** When the last of those is there that a node fetches already, wall ms; they count as its own. */
+  /**
+   * Wall-clock ms at which each node finishes fetching the inputs already in transit. Those bytes
+   * are included in `here`.
+   */
   readonly thereAt: ReadonlyMap<NodeId, number>;
 }
 
 const nowhere: InputPlaces = { totalBytes: 0, here: new Map(), thereAt: new Map() };
 
-/** What is on its way into the log, by the module that it is of. */
+/** Proposed results that are not yet applied, by module. */
 export type Arriving = ReadonlyMap<ModuleRecord, Pick<ResultItem, 'outcome' | 'holders'>>;
 
 interface Input {
   readonly files: FilesRef;
-  /** That the log names: of what came with the run it names none. */
+  /** The nodes that have the files according to the log. Empty for files submitted with the run. */
   readonly holders: readonly NodeId[];
 }
 
-/** Without the one file that an item of a list takes. */
+/** Yields the inputs of a module, except the file that a `foreach` item iterates over. */
 function* inputsOf(module: ModuleRecord, arriving: Arriving | undefined): Generator<Input> {
   const { run } = module;
   for (const input of filesOf(specOf(module)).inputs) {
@@ -44,7 +50,10 @@ function* inputsOf(module: ModuleRecord, arriving: Arriving | undefined): Genera
   }
 }
 
-/** @param fetched what nodes have without being holders. */
+/**
+ * Locates the inputs of a module.
+ * @param fetched Copies that nodes have fetched but that the log does not record.
+ */
 export function inputPlaces(
   module: ModuleRecord,
   arriving?: Arriving,
@@ -67,7 +76,7 @@ export function inputPlaces(
       thereAt.set(node, Math.max(at, thereAt.get(node) ?? 0));
     }
   }
-  // How large one file of a list is, the log does not know.
+  // The log does not record the size of each file in a list, so use the average.
   if (file !== undefined) add(file.files.size / Math.max(1, file.files.count), file.holders);
   return { totalBytes, here, thereAt };
 }
@@ -79,7 +88,10 @@ export function missingBytes(
   return totalBytes - (here.get(node) ?? 0);
 }
 
-/** Until the inputs are on this node: what it fetches already, and after that what it lacks. */
+/**
+ * Estimates the time until the node has all inputs: first the transfers in progress, then the
+ * missing bytes.
+ */
 export function moveTimeMs(
   places: InputPlaces,
   node: NodeId,
@@ -93,11 +105,12 @@ export function moveTimeMs(
 }
 
 /**
- * Nodes that were given a module with large inputs, and so have these. The log does not say it, since nobody counts on
- * them: they may throw them away, and then a module is sent where it has to fetch after all.
+ * Tracks which nodes have large inputs because they ran a module that needed them. This is only a
+ * hint and is not in the log. A node may evict the files, and a module placed there then fetches
+ * them again.
  */
 export class FetchedFiles {
-  /** By file and node: when it is there, wall ms. */
+  /** For each file and node, the wall-clock ms at which the node has the file. */
   private readonly nodes = new Map<Cid, Map<NodeId, number>>();
 
   clear(): void {
@@ -108,7 +121,10 @@ export class FetchedFiles {
     return this.nodes.get(cid);
   }
 
-  /** @param node executes the module. @param thereAt when it has its inputs, wall ms. */
+  /**
+   * Records that `node` runs the module and so has its inputs.
+   * @param thereAt Wall-clock ms at which the inputs arrive.
+   */
   add(module: ModuleRecord, node: NodeId, thereAt: number, arriving?: Arriving): void {
     if (filesOf(specOf(module)).inputs.length === 0) return;
     for (const { files, holders } of inputsOf(module, arriving)) {

@@ -1,13 +1,15 @@
 /**
- * Looks for a better order of a run's modules than that of their remaining paths. A greedy schedule loses where paths
- * are equal or nearly so, since a path does not know that its modules will wait for slots. So other ranks are played
- * through on lanes, and the best are kept:
+ * Searches for a better order of a run's modules than longest remaining path first. A greedy
+ * schedule loses time where paths are nearly equal, because path lengths ignore the wait for slots.
+ * Alternative rankings are simulated on lanes, and the best is kept:
  *
- * - A schedule is played backward, the modules that ended last first. When a module ends there is its remaining time
- *   with all waiting in it, and its rank for the next play (forward-backward improvement).
- * - That is begun several times: from the paths, and from the paths of durations that are a little off.
+ * - A schedule is simulated backward, starting with the modules that ended last. A module's end time
+ *   in that simulation is its remaining time including waits, and becomes its rank for the next
+ *   forward simulation (forward-backward improvement).
+ * - The search restarts several times: from the true paths, then from perturbed durations.
  *
- * Ranks are taken only if they are also no worse than the paths when modules take longer or less long than expected.
+ * A ranking is accepted only if it is also no worse than the paths when durations deviate from
+ * their estimates.
  */
 import type { CellState, RunRecord } from '../cell/state/state.ts';
 import type { Slice } from '../lib/slice.ts';
@@ -16,40 +18,48 @@ import { lanesOf, play, stepsOfPlay, type Lanes } from './lanes.ts';
 import { SEARCH_STEPS_MAX, SEARCH_STEPS_PER_MS } from './limits.ts';
 
 const BEGINNINGS = 12;
-/** Forward plays after each beginning; more of them seldom find anything. */
+/** Forward simulations per restart. More rarely find an improvement. */
 const TURNS = 3;
-/** By which share durations are off at a beginning, in turn: that reorders much, only what is equal, or what is near. */
+/**
+ * Relative perturbation of the durations, cycled per restart. The values reorder many modules, only
+ * ties, and near ties, respectively.
+ */
 const BEGINNINGS_OFF = [0.5, 0.001, 0.2];
-/** Ranks are tried with so many sets of durations that are off by up to this share. */
+/** A ranking is validated against TRIALS sets of durations, each perturbed by up to TRIALS_OFF. */
 const TRIALS = 4;
 const TRIALS_OFF = 0.15;
-/** With fewer plays than this nothing could be found and tried. */
+/** The minimum number of simulations needed to find and validate one ranking. */
 const PLAYS_MIN = 3 + 2 * TRIALS;
-/** Sums of the same durations in another order differ by less than this share. */
+/** Relative tolerance for the rounding error of summing durations in a different order. */
 const ROUNDING = 1e-9;
 
 export interface SearchInit {
   readonly state: CellState;
   readonly run: RunRecord;
   readonly durationsMs: Float64Array;
-  /** Per module, its remaining path. */
+  /** The remaining path of each module. */
   readonly pathsMs: Float64Array;
   readonly slice: Slice;
-  /** Whether no other run has come to be planned. The search ends when one does. */
+  /**
+   * Whether this is still the only run being planned. The search stops when another run arrives.
+   */
   readonly isAlone: () => boolean;
 }
 
-/** @returns per module its rank, in ms until the end of the run: the paths themselves, unless others are better. */
+/**
+ * Returns the rank of each module, in ms until the end of the run. These are the remaining paths
+ * unless the search finds a better ranking.
+ */
 export function* bestRanks(init: SearchInit): Generator<undefined, Float64Array> {
   const { state, run, durationsMs, pathsMs, slice, isAlone } = init;
   const steps = stepsOfPlay({ modules: run.spec.modules, childList: run.childList });
   const playsFor = (gainMs: number): number =>
     Math.min(SEARCH_STEPS_MAX, gainMs * SEARCH_STEPS_PER_MS) / steps;
   if (playsFor(Infinity) < PLAYS_MIN || !isAlone()) return pathsMs;
-  // Durations that are all the same are those of a run of which nothing is known.
+  // Identical durations indicate that none of them is actually known.
   if (durationsMs.every((ms) => ms === durationsMs[0])) return pathsMs;
   const criticalMs = pathsMs.reduce((longest, ms) => Math.max(longest, ms));
-  // No greedy schedule is longer than the best one by more than the critical path (Graham).
+  // A greedy schedule exceeds the optimum by at most the critical path (Graham's bound).
   if (playsFor(criticalMs) < PLAYS_MIN) return pathsMs;
   const lanes = yield* lanesOf(state, run, slice);
   if (lanes === undefined) return pathsMs;
@@ -61,7 +71,7 @@ class Search {
   readonly #init: SearchInit;
   readonly #lanes: Lanes;
   #plays = 0;
-  /** What the paths take in all trials together, once somebody asks. */
+  /** Total makespan of the path ranking over all trials, computed lazily. */
   #pathsTriedMs: number | undefined;
 
   constructor(init: SearchInit, lanes: Lanes) {
@@ -69,7 +79,10 @@ class Search {
     this.#lanes = lanes;
   }
 
-  /** @param playsFor how many plays it is worth to shorten a schedule of that length. */
+  /**
+   * @param playsFor Returns how many simulations are worth spending to shorten a schedule of the
+   * given length.
+   */
   *run(playsFor: (makespanMs: number) => number): Generator<undefined, Float64Array> {
     const { durationsMs, pathsMs, slice, isAlone } = this.#init;
     const { modules, childStart } = this.#lanes;
@@ -120,9 +133,12 @@ class Search {
   }
 }
 
-/** Each duration off by up to `share`, in the same way for the same `seed`: a plan is a function of its inputs. */
+/**
+ * Perturbs each duration by up to `share`. The result depends only on `seed`, which keeps plans
+ * deterministic.
+ */
 function shaken(durationsMs: Float64Array, share: number, seed: number): Float64Array {
-  // Lehmer's generator, whose products stay exact in a double.
+  // This is Lehmer's generator, whose products are exact in a double.
   const modulus = 2 ** 31 - 1;
   let drawn = (1 + seed) * 69_621_007;
   return durationsMs.map((ms) => {

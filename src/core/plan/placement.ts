@@ -1,6 +1,6 @@
 /**
- * Which node gets a module: one that fits and has room, where it is done first, and among those the one that is
- * loaded least.
+ * Selects a node for a module. Among the nodes that meet its requirements and have capacity, it
+ * prefers the earliest finish and then the lowest load.
  */
 import { sessionFits } from '../cell/state/node-capacity.ts';
 import { MILLI, totalMilliCpu, type Requirement } from '../cell/spec/matching.ts';
@@ -10,34 +10,44 @@ import type { NodeId, SessionId } from '../lib/ids.ts';
 import { knownSpeed } from './estimates.ts';
 import type { Reservation } from './reservations.ts';
 
-/** A session that may be given work now, as the leader last heard of it. */
+/** The leader's latest view of a session that can be given work. */
 export interface PlannableSession {
   readonly session: SessionId;
-  /** Cpu slots that the node offers in all at the moment; 0 while it stops. Counts up to its capabilities. */
+  /**
+   * Total CPU slots that the node currently offers, capped by its capabilities; 0 while it is
+   * stopping.
+   */
   readonly slots: number;
-  /** 1-minute load average divided by cores, as gossiped. */
+  /** The gossiped 1-minute load average divided by the number of cores. */
   readonly load: number;
-  /** Bytes of blobs that the node receives in a second, as it measured it. @default not measured */
+  /**
+   * The node's measured download rate for blobs, in bytes per second.
+   * @default not measured
+   */
   readonly bytesPerSecond?: number;
 }
 
-/** Room on one node during one call of the planner. Room only shrinks. */
+/** The free capacity of one node during one planner call. It only decreases within a call. */
 export interface Room {
   readonly record: SessionRecord;
   readonly totalMilliCpu: number;
   readonly load: number;
-  /** How fast the node receives files, as it measured it, or a common value before that. */
+  /** The node's measured download rate, or a default until it has been measured. */
   readonly bytesPerSecond: number;
-  /** Modules fail there: none is sent while another node fits. */
+  /**
+   * Whether modules keep failing on this node. If so, it is used only when no other node meets the
+   * requirements.
+   */
   readonly isAvoided: boolean;
   milliCpu: number;
   memory: number;
 }
 
 /**
- * @param isAvoided see FailingNodes.
- * @param reserved by claims that are not applied yet.
- * @param freed by results that are not applied yet.
+ * Computes the free capacity of a session, or returns undefined if it cannot be given work.
+ * @param isAvoided See FailingNodes.
+ * @param reserved Capacity taken by claims that are not yet applied.
+ * @param freed Capacity released by results that are not yet applied.
  */
 export function roomOf(
   state: CellState,
@@ -65,7 +75,7 @@ export function roomOf(
   };
 }
 
-/** Nothing else goes there in this call. */
+/** Prevents further placements on this node during the current planner call. */
 export function closeRoom(room: Room): void {
   room.milliCpu = -Infinity;
 }
@@ -74,7 +84,10 @@ export function hasRoom(room: Room, { milliCpu, memory }: Requirement): boolean 
   return milliCpu <= room.milliCpu && (memory === 0 || memory <= room.memory);
 }
 
-/** Least used share of slots first, then gossiped load, then the older session: a total order. */
+/**
+ * A total order on nodes: lowest fraction of slots in use, then lowest gossiped load, then oldest
+ * session.
+ */
 function emptier(a: Room, b: Room): boolean {
   const difference = a.milliCpu * b.totalMilliCpu - b.milliCpu * a.totalMilliCpu;
   return difference === 0 ? isCalmer(a, b) : difference > 0;
@@ -84,28 +97,31 @@ function isCalmer(a: Room, b: Room): boolean {
   return a.load === b.load ? a.record.id < b.record.id : a.load < b.load;
 }
 
-/** Until the module could begin there. */
+/** A candidate node and the time until the module could start there. */
 export interface Offer {
   readonly room: Room;
   readonly startsInMs: number;
 }
 
-/** What one module would meet on each node. */
+/** The per-node costs of placing one module. */
 export interface Moves {
-  /** Executions of it that came to nothing there. */
+  /** Returns how many executions of the module failed or were lost on the node. */
   failures(room: Room): number;
-  /** How long its inputs would take to get there. */
+  /** Returns the time that the node would need to fetch the module's inputs. */
   ms(room: Room): number;
   bytes(room: Room): number;
 }
 
 interface Choice {
   readonly room: Room;
-  /** Free cpu when this choice was filed: the heap's key. */
+  /** The heap key: the node's free CPU when this entry was last ordered. */
   milliCpu: number;
 }
 
-/** By nothing that changes while they are filed: others take room as well. */
+/**
+ * Orders heap entries by their stored free CPU. The live value cannot be used, because other
+ * buckets consume capacity too.
+ */
 function firstChoice(a: Choice, b: Choice): boolean {
   const difference = a.milliCpu * b.room.totalMilliCpu - b.milliCpu * a.room.totalMilliCpu;
   return difference === 0 ? isCalmer(a.room, b.room) : difference > 0;
@@ -116,17 +132,19 @@ function isNearer(a: Room, b: Room, moves: Moves): boolean {
   return difference === 0 ? emptier(a, b) : difference < 0;
 }
 
-/** The nodes that fit one requirement, best first, for one call of the planner. */
+/** The nodes that meet one requirement, best first. Valid for one planner call. */
 export class Choices {
   private readonly rooms: readonly Room[];
-  /** Those that had room when this was made. */
+  /** The nodes that had capacity when this object was created. */
   private readonly open: readonly Room[];
-  /** Looked for when somebody asks. */
+  /** The result of `all`, computed lazily. */
   private fitting: readonly Room[] | undefined;
   private readonly heap: Heap<Choice>;
   private readonly requirement: Requirement;
 
-  /** @param isAvoided modules are not sent there while another node fits. */
+  /**
+   * @param isAvoided Identifies nodes that are used only if no other node meets the requirement.
+   */
   constructor(
     rooms: readonly Room[],
     requirement: Requirement,
@@ -145,7 +163,7 @@ export class Choices {
     );
   }
 
-  /** Nodes that fit, whether or not they have room. */
+  /** Returns the nodes that meet the requirement, whether or not they have capacity. */
   all(): readonly Room[] {
     return (this.fitting ??= this.rooms.filter(({ record }) =>
       sessionFits(record, this.requirement),
@@ -153,8 +171,8 @@ export class Choices {
   }
 
   /**
-   * Of the nodes with room one on which it has not failed, or least often, and of those the one that has its inputs first; if
-   * several have, where fewer bytes have to come, then as `take`.
+   * Returns the best node with capacity: fewest failures of this module, then earliest arrival of
+   * the inputs, then fewest bytes to fetch, then the order of `take`.
    */
   nearest(moves: Moves): Offer | undefined {
     let best: Room | undefined;
@@ -179,15 +197,16 @@ export class Choices {
   }
 
   /**
-   * Of the nodes without room the one where it could begin first, the older session if several are as good.
-   * @param beforeMs what takes as long or longer is not worth a wait. @param waitMs until there is room.
+   * Returns the full node where the module could start soonest. Ties go to the oldest session.
+   * @param beforeMs Only nodes that start sooner than this are worth waiting for.
+   * @param waitMs Returns the time until a node has capacity.
    */
   nearestFull(moves: Moves, beforeMs: number, waitMs: (room: Room) => number): Offer | undefined {
     let best: Room | undefined;
     let startsInMs = beforeMs;
     for (const room of this.all()) {
       const moveMs = moves.ms(room);
-      // How long the wait is, is only worked out where it matters.
+      // Computing the wait is expensive, so skip nodes that cannot win.
       if (moveMs > startsInMs || hasRoom(room, this.requirement)) continue;
       const sumMs = waitMs(room) + moveMs;
       if (
@@ -202,18 +221,19 @@ export class Choices {
   }
 
   /**
-   * Takes the room for one module on the best node, or returns undefined: then no node has room until the next call.
+   * Reserves capacity for one module on the best node. Returns undefined if no node has capacity,
+   * which then holds for the rest of the planner call.
    */
   take(): Room | undefined {
     const room = this.emptiest();
     return room && this.use(room);
   }
 
-  /** The node that `take` would take. */
+  /** Returns the node that `take` would choose, without reserving capacity. */
   emptiest(): Room | undefined {
     for (let top = this.heap.peek(); top !== undefined; top = this.heap.peek()) {
       const { room } = top;
-      // Room only shrinks, so a node that is too full now stays out.
+      // Capacity only decreases during a call, so a full node can be dropped permanently.
       if (!hasRoom(room, this.requirement)) this.heap.pop();
       else if (top.milliCpu === room.milliCpu) return room;
       else {
@@ -224,7 +244,7 @@ export class Choices {
     return undefined;
   }
 
-  /** Takes the room for one module on this node. */
+  /** Reserves capacity for one module on this node. */
   use(room: Room): Room {
     room.milliCpu -= this.requirement.milliCpu;
     room.memory -= this.requirement.memory;

@@ -1,8 +1,9 @@
 /**
- * Where the next module goes. With little to bring it goes to the node that is loaded least. With large inputs to the one
- * where it is done first: the wait for room there, and the time to bring what the node lacks. If that is a node without
- * room now, the module is left waiting for it while others get their turn: not for long (HOLDER_WAIT_MS_MAX), and nothing
- * that anybody else could use stands idle for it.
+ * Decides where the next module runs. A module with small inputs goes to the least loaded node. A
+ * module with large inputs goes to the node where it finishes soonest, counting the wait for
+ * capacity and the time to fetch missing inputs. If that node is full, the module waits for it for
+ * up to HOLDER_WAIT_MS_MAX while other modules are placed. No usable capacity is left idle on its
+ * behalf.
  */
 import { sessionFits } from '../cell/state/node-capacity.ts';
 import type { CellState, ModuleRecord } from '../cell/state/state.ts';
@@ -39,39 +40,51 @@ export interface NodeEstimate extends Estimate {
   readonly nodeId: NodeId;
 }
 
-/** Where a module goes, or went, and what else there was. */
+/** A placement decision and the alternatives that were considered. */
 export interface Placement {
-  /** Wall ms; that of the claim, of one that is executed. */
+  /** Wall-clock ms of the decision. For a running module, this is the time of its claim. */
   readonly at: number;
-  /** Where it goes; '' = no node fits. */
+  /** The chosen node, or '' if no node meets the requirements. */
   readonly nodeId: NodeId | '';
-  /** It is left waiting for that node, which has no room, though others have. */
+  /**
+   * Whether the module is waiting for the chosen node, which is full, although other nodes have
+   * capacity.
+   */
   readonly waits: boolean;
-  /** It has failed on all nodes with room: that is why it waits, or goes to one of them. */
+  /**
+   * Whether the module has failed on every node with capacity. It then either waits or goes to one
+   * of those nodes anyway.
+   */
   readonly hasFailed: boolean;
-  /** How long it has been, or was, left waiting so. */
+  /** How long the module has waited for a better node. */
   readonly waitedMs: number;
-  /** All that it takes. */
+  /** Total size of the module's inputs. */
   readonly inputBytes: number;
-  /** The inputs are worth the comparison; if not, the node with room that is loaded least is taken. */
+  /**
+   * Whether the inputs are large enough to compare nodes by locality. If not, the least loaded node
+   * with capacity is chosen.
+   */
   readonly isCompared: boolean;
-  /** Smallest sum first; of many nodes not all. */
+  /** The candidate nodes, sorted by total estimated time. Large clusters list only a subset. */
   readonly nodes: readonly NodeEstimate[];
 }
 
-/** One call of the planner. */
+/** State shared by all placements within one planner call. */
 export interface Look {
   readonly state: CellState;
   readonly now: number;
   readonly rooms: readonly Room[];
   readonly failing: FailingNodes;
-  /** Pipelines that fail on some of them, and the choices that those leave, by pipeline and requirement. */
+  /**
+   * Names of the pipelines that avoid some node. `narrowed` caches their remaining choices by
+   * pipeline and requirement.
+   */
   readonly avoiding: Set<string>;
   readonly narrowed: Map<string, Choices>;
-  /** Bytes that are worth it on the slowest of them. */
+  /** The smallest input size that affects placement, based on the slowest node. */
   readonly bytesMin: number;
   readonly backlogs: Map<Room, Backlog>;
-  /** Modules that were left waiting. */
+  /** Number of modules left waiting for a better node in this call. */
   waits: number;
 }
 
@@ -111,7 +124,10 @@ export function look(
 }
 
 export class Placer {
-  /** Results with files that are on their way into the log: it does not say yet where their files are. */
+  /**
+   * Proposed results that have artifacts. Until they are applied, the log does not show where those
+   * artifacts are.
+   */
   readonly arriving = new Map<ModuleRecord, ResultItem>();
   private readonly fetched = new FetchedFiles();
   private readonly placements = new Map<ModuleRecord, Placement>();
@@ -133,20 +149,22 @@ export class Placer {
     this.waits = new WeakMap();
   }
 
-  /** It is executed there, or was, so its inputs are there. */
+  /** Records that the module runs or ran on this node, which therefore has its inputs. */
   executes(module: ModuleRecord, node: NodeId): void {
     this.waits.delete(module);
-    // What was not planned here is taken to be there.
+    // If this planner did not place the module, assume that its inputs have already arrived.
     this.fetched.add(module, node, module.startedAt, this.arriving);
   }
 
-  /** It is not executed any more. */
+  /** Discards the placement record of a module that is no longer running. */
   ended(module: ModuleRecord): void {
     this.placements.delete(module);
   }
 
   /**
-   * @returns 'wait' when it had better wait for a node without room, undefined when no node has room.
+   * Chooses a node for the module and reserves capacity there.
+   * @returns 'wait' if the module should wait for a full node, or undefined if no node has
+   * capacity.
    */
   roomFor(look: Look, choices: Choices, module: ModuleRecord): Room | 'wait' | undefined {
     const places = this.placesOf(look, module);
@@ -170,7 +188,7 @@ export class Placer {
     return choices.use(room);
   }
 
-  /** A module was given its room. */
+  /** Updates the node's backlog and fetched files after a module was placed on it. */
   placed(look: Look, module: ModuleRecord, room: Room): void {
     look.backlogs.get(room)?.begin(module.requirement, this.lastsMs(look, module, room));
     if (this.placements.has(module))
@@ -182,7 +200,10 @@ export class Placer {
       );
   }
 
-  /** As it stands now, for people: of a module that is executed what was found when it was claimed. */
+  /**
+   * Returns a placement for display. For a running module, this is the decision recorded when it
+   * was claimed.
+   */
   placement(look: Look, module: ModuleRecord): Placement | undefined {
     if (module.phase === 'claimed') return this.placements.get(module);
     const places = this.placesOf(look, module);
@@ -196,7 +217,7 @@ export class Placer {
     );
   }
 
-  /** It was left waiting for a node with its inputs, or is. */
+  /** Whether the module is waiting, or has waited, for a better node. */
   hasWaited(module: ModuleRecord): boolean {
     return this.waits.has(module);
   }
@@ -216,7 +237,10 @@ export class Placer {
     return first && { room: first, waits: false, hasFailed: false };
   }
 
-  /** @returns undefined when no node has room. */
+  /**
+   * Decides between the best free node and waiting for a full one. Returns undefined if no node has
+   * capacity.
+   */
   private decide(
     look: Look,
     choices: Choices,
@@ -257,8 +281,8 @@ export class Placer {
   }
 
   /**
-   * Where the inputs of a module lie. For a module that waits, the answer is kept for a while: it may have many
-   * inputs, and each plan asks.
+   * Locates the inputs of a module. The result is cached briefly for a waiting module, because it
+   * may have many inputs and every plan needs them.
    */
   private placesOf({ now }: Look, module: ModuleRecord): InputPlaces {
     const wait = this.waits.get(module);
@@ -275,12 +299,12 @@ export class Placer {
     return backlog;
   }
 
-  /** Claims that are applied, and those that are on their way into the log. */
+  /** Lists the expected capacity releases on a node, for both applied and proposed claims. */
   private releasesOf(look: Look, room: Room): Release[] {
     const releases: Release[] = [];
     for (const [fence, module] of room.record.claims) {
       const { milliCpu, memory } = module.requirement;
-      // Its room is counted as free already.
+      // The capacity of these claims is already counted as free.
       if (this.foresight.isEnding(module) || look.state.awaitingCopies.has(fence)) continue;
       const { startedAt } = module.hedge?.fence === fence ? module.hedge : module;
       releases.push({
@@ -296,12 +320,12 @@ export class Placer {
     return releases;
   }
 
-  /** From its claim to its end: its inputs come first. */
+  /** Estimates the time from claim to completion, including fetching the inputs. */
   private lastsMs({ state }: Look, module: ModuleRecord, room: Room): number {
     return this.movesMs(module, room) + this.ready.expectedMs(state, module);
   }
 
-  /** As it was found when it was placed there. */
+  /** Returns the fetch time that was estimated when the module was placed on this node. */
   private movesMs(module: ModuleRecord, room: Room): number {
     return (
       this.placements.get(module)?.nodes.find(({ nodeId }) => nodeId === room.record.nodeId)
@@ -359,7 +383,10 @@ export class Placer {
   }
 }
 
-/** Names of the nodes with room, if all of them are avoided for this module and others fit. */
+/**
+ * Returns the names of the nodes with capacity if all of them are avoided for this module while
+ * other nodes meet its requirements.
+ */
 export function onlyAvoided(
   { rooms, failing, now }: Look,
   { requirement, run }: ModuleRecord,
@@ -373,7 +400,10 @@ export function onlyAvoided(
     : [];
 }
 
-/** Without the nodes on which its pipeline fails, if there are others for it. */
+/**
+ * Returns the candidate nodes for a module, excluding those where its pipeline fails unless there
+ * are no others.
+ */
 export function choicesFor({ rooms, failing, now }: Look, module: ModuleRecord): Choices {
   const { name } = module.run.spec;
   return new Choices(
@@ -383,7 +413,7 @@ export function choicesFor({ rooms, failing, now }: Look, module: ModuleRecord):
   );
 }
 
-/** As `movesTo`; what is too little to be compared costs nothing. */
+/** Like `movesTo`, but inputs that are too small to affect placement cost nothing. */
 function costsOn(look: Look, module: ModuleRecord, places: InputPlaces): Moves {
   const moves = movesTo(look, module, places);
   return isCompared(look, places) ? moves : { ...moves, ms: () => 0, bytes: () => 0 };

@@ -1,6 +1,8 @@
 /**
- * Chooses the next claims on the leader: the ready module that is first in line, each time to the node that fits best. A hint machine: the reducer checks every claim again, so a planner that lags or forgets costs time, not truth.
- * Work per call is proportional to the claims made (plus the nodes, times the distinct requirements that wait).
+ * Chooses the next claims on the leader by repeatedly placing the first ready module in line on its
+ * best node. Plans are only hints: the reducer checks every claim again, so a stale planner costs
+ * time but never correctness. The work per call is proportional to the number of claims made, plus
+ * nodes times distinct waiting requirements.
  */
 import { queueIsPaused } from '../cell/state/admission.ts';
 import { limitIsFull } from '../cell/state/permits.ts';
@@ -26,21 +28,21 @@ import { Unapplied } from './unapplied.ts';
 
 export type { PlannableSession } from './placement.ts';
 
-/** What the state does not know of yet. */
+/** Planner knowledge that is not in the replicated state. */
 interface Sight {
   readonly unapplied: Unapplied;
   readonly foresight: Foresight;
   readonly failing: FailingNodes;
 }
 
-/** A queue whose turn it is, and the node that gets its best module. */
+/** The next queue to serve, and the node chosen for its first module. */
 interface Choice {
   readonly queue: Queue;
   readonly room: Room;
   readonly seen: Look;
 }
 
-/** The best of one bucket, and the nodes that could take it, once somebody asks. */
+/** The best queue of one bucket, with its candidate nodes computed lazily. */
 interface Front {
   readonly bucket: Bucket;
   queue: Queue;
@@ -62,10 +64,13 @@ export class Planner {
   private readonly proposals = new Proposals();
   private readonly first: FirstClaims;
   private readonly stragglers: Stragglers;
-  /** In the last plan modules were left waiting for nodes without room. */
+  /** Whether the last plan left modules waiting for full nodes. */
   private areWaiting = false;
 
-  /** @param stepsPerSlice how much `advance` does at once; tests take less. @param sight another planner's. */
+  /**
+   * @param stepsPerSlice The budget of one `advance` call. Tests use a smaller one.
+   * @param sight State shared with another planner.
+   */
   constructor(stepsPerSlice = STEPS_PER_SLICE, sight: Sight = newSight()) {
     this.unapplied = sight.unapplied;
     this.foresight = sight.foresight;
@@ -77,7 +82,7 @@ export class Planner {
     this.stragglers = new Stragglers(this.unapplied, this.foresight);
   }
 
-  /** Forgets everything: on step-down. */
+  /** Discards all state. Called when the leader steps down. */
   reset(): void {
     this.ready.clear();
     this.arrivals.clear();
@@ -90,27 +95,34 @@ export class Planner {
     this.stragglers.clear();
   }
 
-  /** Starts over from the state, as a new leader does. The runs are looked at by `advance`, in slices. */
+  /**
+   * Rebuilds the planner from the replicated state, as a new leader must. `advance` then processes
+   * the runs in slices.
+   */
   rebuild(state: CellState): void {
     this.reset();
     for (const run of state.runs.values()) this.arrivals.add(state, run);
     this.stragglers.rebuild(state);
   }
 
-  /** Runs came that are not looked at to the end: `plan` (or `advance`) should be called again soon, in another turn. */
+  /**
+   * Whether some runs are not fully prepared. If so, call `plan` or `advance` again soon, in a
+   * later event loop turn.
+   */
   get busy(): boolean {
     return this.arrivals.busy;
   }
 
   /**
-   * Goes on with the runs that came, for a slice (a few ms at most). Runs of up to some thousand modules need no more
-   * than one, unless a better order is looked for, and do not wait for larger ones. Called by `plan`.
+   * Prepares new runs for one slice, a few ms at most. A run of up to a few thousand modules needs
+   * only one slice unless the order search runs, and does not wait for larger runs. Called by
+   * `plan`.
    */
   advance(): void {
     this.arrivals.advance();
   }
 
-  /** Follows the reducer. `state` is the one that the events came from, after them. */
+  /** Updates the planner from reducer events. `state` must be the state after those events. */
   onEvents(state: CellState, events: readonly CellEvent[]): void {
     for (const event of events) {
       switch (event.type) {
@@ -163,7 +175,10 @@ export class Planner {
     }
   }
 
-  /** These results are on their way into the log: what they free can be planned now, to be claimed right behind them. */
+  /**
+   * Registers proposed results, so that the capacity and dependents that they free can be claimed
+   * directly behind them in the log.
+   */
   foresee(state: CellState, items: readonly ResultItem[]): void {
     for (const item of items) {
       const module = moduleAt(state, item.run, item.module);
@@ -187,7 +202,7 @@ export class Planner {
     }
   }
 
-  /** These results were applied, refused or lost: what was foreseen of them is forgotten. */
+  /** Drops the predictions for results that were applied, rejected or lost. */
   heardOf(state: CellState, items: readonly ResultItem[]): void {
     for (const item of items) {
       const module = moduleAt(state, item.run, item.module);
@@ -199,9 +214,10 @@ export class Planner {
   }
 
   /**
-   * The first claims of a run whose Submit is on its way into the log, to be proposed right behind it. None while others
-   * could be given that room: what is ready already has its turn first.
-   * @param index that its Submit will have. @returns as `plan`; of these `settled` is to be told, too.
+   * Plans the first claims of a run whose Submit is being proposed, so that they can follow it
+   * directly in the log. Returns none if modules that are already ready could use the capacity.
+   * @param index The log index that the Submit will get.
+   * @returns claims like those of `plan`. They must also be passed to `settled`.
    */
   planFirst(
     state: CellState,
@@ -225,16 +241,16 @@ export class Planner {
     return items;
   }
 
-  /** Results that were foreseen and not heard of since. */
+  /** Number of results passed to `foresee` that are still pending. */
   get foreseenCount(): number {
     return this.foresight.size;
   }
 
   /**
-   * The next claims, best first, at most `max`. They count as taken until `settled`; those that are not confirmed with
-   * `proposed` before the next call go back to their queues.
-   * @param now wall ms as stamped in the log.
-   * @param sessions those that are alive and want work.
+   * Returns up to `max` new claims, best first. They reserve capacity until `settled` is called.
+   * Claims that are not confirmed with `proposed` before the next call are requeued.
+   * @param now Wall-clock ms, as stamped in the log.
+   * @param sessions The sessions that are alive and accept work.
    */
   plan(
     state: CellState,
@@ -255,8 +271,9 @@ export class Planner {
   }
 
   /**
-   * Hedges of modules that take too long, for a HedgeBatch, at most `max`. To be called when `plan` had nothing
-   * more to give: they get what room is left. Confirmed and settled like the claims of `plan`.
+   * Returns up to `max` hedges of slow modules for a HedgeBatch. Call this after `plan` has run out
+   * of claims, so that hedges only use leftover capacity. They are confirmed and settled like the
+   * claims of `plan`.
    */
   planHedges(
     state: CellState,
@@ -276,20 +293,22 @@ export class Planner {
     );
   }
 
-  /** These items of the last plan are on their way into the log. */
+  /** Confirms that these items of the last plan were proposed to the log. */
   proposed(items: readonly ClaimItem[]): void {
     this.proposals.propose(items);
     this.stragglers.proposals.propose(items);
   }
 
   /**
-   * These proposals were applied, refused or lost. What is still ready is planned again.
-   * @param items the objects that `plan` returned.
+   * Releases proposals that were applied, refused or lost. Modules that are still ready are
+   * requeued.
+   * @param items The same objects that `plan` returned.
    */
   settled(state: CellState, items: readonly ClaimItem[]): void {
     for (const item of items) {
       this.first.end(item.run, (other) => other === item);
-      // A run that may claim no more while they count is free again, also where none of them became a claim.
+      // These proposals may have held the run at its parallelism limit, so recheck it even if none
+      // of them became a claim.
       this.ready.touch(item.run);
       const proposal = this.proposals.takeItem(item);
       if (proposal !== undefined) this.takeBack(state, proposal);
@@ -299,8 +318,9 @@ export class Planner {
   }
 
   /**
-   * Wall ms at which a retry becomes due, a module takes too long, or one that waits for a node had better go elsewhere;
-   * Infinity for none, `now` while busy: call `plan` again then.
+   * Returns the wall-clock ms at which `plan` should be called again: when a retry is due, a module
+   * becomes a straggler, or a waiting module should be reconsidered. Returns `now` while the
+   * planner is busy, and Infinity if nothing is scheduled.
    */
   nextWakeAt(now: number): number {
     const lookAt = this.areWaiting ? now + HOLDER_LOOK_MS : Infinity;
@@ -317,7 +337,10 @@ export class Planner {
         );
   }
 
-  /** For people: where a ready module would go now, or one that is executed went, and why. */
+  /**
+   * Exposes placement decisions for `explain`: where a ready module would go now, or why a running
+   * module was placed where it is.
+   */
   placements(
     state: CellState,
     now: number,
@@ -327,7 +350,7 @@ export class Planner {
     return {
       avoided: (module) => {
         if (!this.failing.isAny) return [];
-        // The same for many modules of many runs.
+        // Cache the result, because many modules of many runs share it.
         const key = `${module.run.spec.name}\n${module.requirement.key}`;
         let names = avoided.get(key);
         if (names === undefined) {
@@ -345,12 +368,12 @@ export class Planner {
     };
   }
 
-  /** Nodes that get few modules or none, since those fail there. */
+  /** Lists the nodes that get few or no modules because modules keep failing there. */
   failingNodes(now: number): FailingNode[] {
     return this.failing.list(now);
   }
 
-  /** Ready modules in the queues; entries that went stale may be counted. */
+  /** Number of ready modules in the queues. Stale entries may be included. */
   get queuedCount(): number {
     return this.ready.count;
   }
@@ -381,8 +404,9 @@ export class Planner {
   }
 
   /**
-   * One after the other the queue whose turn it is, with the node that gets its best module. Whoever asks for the next one
-   * has taken that module. Room, seats and places only shrink meanwhile, so what is passed over once stays so.
+   * Yields the next queue to serve and the node for its first module. The caller must take that
+   * module before resuming the generator. Capacity, permits and queue ranks only decrease during a
+   * call, so a skipped bucket stays skipped.
    */
   private *choose(
     state: CellState,
@@ -412,7 +436,7 @@ export class Planner {
         const room = this.placer.roomFor(seen, choices, queue.modules.peek()!);
         if (room === 'wait') asides.push(this.ready.setAside(queue, now));
         else if (room !== undefined) yield { queue, room, seen };
-        // Others of the bucket may still go where this pipeline fails.
+        // Other runs in this bucket can still use the nodes where this pipeline fails.
         else if (narrowed !== undefined && passedOver++ < PASSED_OVER_MAX)
           this.ready.passOver(queue);
         else fronts.pop();
@@ -423,7 +447,10 @@ export class Planner {
     }
   }
 
-  /** For a pipeline that fails on some node: the others, if any fits. */
+  /**
+   * Returns the reduced set of candidate nodes for a pipeline that fails on some node, or undefined
+   * for any other pipeline.
+   */
   private narrowed(seen: Look, { run, modules }: Queue): Choices | undefined {
     const { name } = run.record.spec;
     if (!seen.avoiding.has(name)) return undefined;
@@ -450,7 +477,7 @@ export class Planner {
     return rooms;
   }
 
-  /** One entry per bucket that has a module to give, best first. */
+  /** Returns a heap with one entry per bucket that has a claimable module, best first. */
   private fronts(state: CellState, now: number): Heap<Front> {
     const fronts: Front[] = [];
     for (const bucket of this.ready.buckets(state, now)) {
@@ -492,7 +519,7 @@ export class Planner {
     return item;
   }
 
-  /** Ends a proposal: what it holds is free again, and if the module is ready it queues again. */
+  /** Ends a proposal: releases its reservation and requeues the module if it is still ready. */
   private takeBack(state: CellState, { module, holding }: Proposal): void {
     this.unapplied.unclaim(holding);
     this.ready.putBack(state, module);

@@ -1,4 +1,4 @@
-/** Claims between the planner and the log: planned, then proposed, then over. */
+/** Tracks claims between the planner and the log. Each is planned, then proposed, then settled. */
 import type { ModuleRecord } from '../cell/state/state.ts';
 import type { ClaimItem } from '../cell/spec/types.ts';
 import type { SessionId } from '../lib/ids.ts';
@@ -7,20 +7,20 @@ import type { Holding } from './unapplied.ts';
 export interface Proposal {
   readonly module: ModuleRecord;
   readonly item: ClaimItem;
-  /** What is counted for it until it is over. */
+  /** The resources reserved for this claim until it is settled. */
   readonly holding: Holding;
 }
 
 export class Proposals {
-  /** Returned by `plan` and not yet confirmed. */
+  /** Claims returned by `plan` and not yet confirmed with `proposed`. */
   private planned = new Map<ClaimItem, Proposal>();
   /**
-   * On their way into the log: by item, since the run may be gone before a late answer says what became of it; by
-   * module.
+   * Proposed claims, indexed by item and by module. The index by item is needed because the run may
+   * be removed before a late reply settles the claim.
    */
   private readonly byItem = new Map<ClaimItem, Proposal>();
   private readonly byModule = new Map<ModuleRecord, Proposal>();
-  /** All of them, by where they go. */
+  /** All planned and proposed claims, by target session. */
   private readonly bySession = new Map<SessionId, Set<Proposal>>();
 
   clear(): void {
@@ -38,12 +38,12 @@ export class Proposals {
     else there.add(proposal);
   }
 
-  /** What this session will be given. */
+  /** Returns the planned and proposed claims for this session. */
   ofSession(session: SessionId): Iterable<Proposal> {
     return this.bySession.get(session) ?? [];
   }
 
-  /** Those that were planned and never proposed. */
+  /** Removes and returns the claims that were planned but never proposed. */
   takePlanned(): Iterable<Proposal> {
     const { planned } = this;
     if (planned.size > 0) this.planned = new Map();
@@ -61,12 +61,12 @@ export class Proposals {
     }
   }
 
-  /** Takes out a proposal that was applied, refused or lost. */
+  /** Removes a proposal that was applied, refused or lost. */
   takeItem(item: ClaimItem): Proposal | undefined {
     return this.end(this.byItem.get(item));
   }
 
-  /** Takes out the proposal of a module that was claimed. */
+  /** Removes the proposal of a module that has been claimed. */
   takeModule(module: ModuleRecord): Proposal | undefined {
     return this.end(this.byModule.get(module));
   }

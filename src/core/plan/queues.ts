@@ -1,6 +1,7 @@
 /**
- * Ready modules in queues. A bucket for each combination of requirement and limits: what no node can take, and what
- * waits for a limit, does not stand in the way of others. In it a queue for each run and priority, best first.
+ * Queues of ready modules. Each combination of requirement and limits has its own bucket, so
+ * modules that fit no node or wait for a limit do not block others. A bucket holds one queue per
+ * run and priority, best first.
  */
 import type { Requirement } from '../cell/spec/matching.ts';
 import { specOf } from '../cell/state/accessors.ts';
@@ -20,44 +21,57 @@ export interface Bucket {
   readonly queues: IndexedHeap<Queue>;
 }
 
-/** Modules of one run and one priority in one bucket, longest remaining path first. */
+/** The modules of one run and one priority in one bucket, longest remaining path first. */
 export interface Queue extends Positioned {
   readonly key: string;
   readonly run: PlannedRun;
   readonly priority: number;
-  /** An entry whose module is not ready any more is dropped when it comes to the top. */
+  /** Entries for modules that are no longer ready are dropped lazily, when they reach the top. */
   readonly modules: Heap<ModuleRecord>;
-  /** Where it stands; undefined while its run may claim nothing. */
+  /** The bucket that holds this queue, or undefined while its run cannot claim modules. */
   bucket: Bucket | undefined;
-  /** Wall ms: when it was given a claim last, or came to have something to claim. */
+  /** Wall-clock ms at which the queue last got a claim or became non-empty. */
   since: number;
-  /** As of the last look; they decide about its place. `share` is the cpu that its run has. */
+  /**
+   * Sort keys, as of the last time the queue was ordered. `share` is the CPU that its run holds.
+   */
   level: number;
   share: number;
-  /** Remaining path of its best module, ms, and its position. */
+  /** Remaining path of the queue's first module in ms. `best` is that module's position. */
   pathMs: number;
   best: number;
 }
 
 export interface PlannedRun {
   readonly record: RunRecord;
-  /** What is on its way into the log. */
+  /** The effect of proposed entries that are not yet applied. */
   readonly change: RunChange;
-  /** Remaining paths, or the better ranks that a search found. By position in the specification: items of a `foreach` have that of their module. */
+  /**
+   * The remaining path of each module, or a better rank from the order search. Indexed by position
+   * in the specification; `foreach` items use the rank of their module.
+   */
   readonly remainingMs: Float64Array;
-  /** What a module takes of which nothing is known. */
+  /** The duration assumed for modules with no declared or learned duration. */
   readonly averageMs: number;
-  /** What is known of each module, see ready.ts; there are more of them when a `foreach` has items. */
+  /**
+   * The queueing state of each module (see ready.ts). The array grows when a `foreach` adds items.
+   */
   marks: Uint8Array;
-  /** Modules in its queues, or waiting for their retry. */
+  /** Number of modules that are queued or waiting for a retry. */
   queued: number;
   readonly queues: Map<string, Queue>;
-  /** Modules of it may ask for another amount of memory while they wait. */
+  /**
+   * Whether any module has `retry.memoryFactor`, so that its memory request can change while it is
+   * queued.
+   */
   readonly raises: boolean;
   readonly before: (a: ModuleRecord, b: ModuleRecord) => boolean;
-  /** All its ready modules are in their queues. */
+  /** Whether all ready modules of the run have been enqueued. */
   complete: boolean;
-  /** Paused, or it executes as many modules as it may: its queues stand in no bucket. */
+  /**
+   * Whether the run cannot claim, because it is paused or at its parallelism limit, for example.
+   * Its queues are then in no bucket.
+   */
   parked: boolean;
 }
 
@@ -86,7 +100,7 @@ export function plannedRun(
   };
 }
 
-/** Cpu that the run has, thousandths of a slot. */
+/** Returns the CPU that the run holds, in thousandths of a slot. */
 export function shareOf({ record, change }: PlannedRun): number {
   return record.milliCpuUsed + change.milliCpu;
 }
@@ -98,8 +112,8 @@ function bucketKey({ key }: Requirement, limits: readonly Limit[]): string {
 }
 
 /**
- * Level first, then the run that has the least cpu now, then the longest remaining path, the older run, file order. Among
- * the overdue the one that waits longest.
+ * Orders queues by level, then least CPU held by the run, longest remaining path, oldest run and
+ * file order. Among overdue queues, the one that has waited longest comes first.
  */
 export function queueBefore(a: Queue, b: Queue): boolean {
   if (a.level !== b.level) return a.level > b.level;
@@ -121,7 +135,9 @@ export class Queues {
     return this.buckets.values();
   }
 
-  /** The queue of a module, made if there is none: it begins to wait now. */
+  /**
+   * Returns the queue for a module, creating it if necessary. A new queue starts aging at `now`.
+   */
   queueOf(run: PlannedRun, module: ModuleRecord, now: number): Queue {
     const { priority: own } = modulePolicy(specOf(module));
     const limits = limitsOf(module);
@@ -148,7 +164,7 @@ export class Queues {
     return queue;
   }
 
-  /** Puts a queue that has something into its bucket, or into its right place there. */
+  /** Inserts a non-empty queue into its bucket, or updates its position there. */
   place(queue: Queue, now: number): void {
     const { run, bucket } = queue;
     const best = queue.modules.peek()!;
@@ -178,13 +194,13 @@ export class Queues {
     if (bucket.queues.size === 0) this.buckets.delete(bucket.key);
   }
 
-  /** An empty queue goes: the next one begins to wait when it comes to have something. */
+  /** Deletes an empty queue. Its replacement starts aging when it gets its first module. */
   drop(queue: Queue): void {
     this.takeOut(queue);
     queue.run.queues.delete(queue.key);
   }
 
-  /** Work that was given nothing has risen meanwhile. */
+  /** Raises the levels of the queues according to how long they have waited. */
   age(now: number): void {
     for (const { queues } of this.buckets.values()) {
       let changed = false;

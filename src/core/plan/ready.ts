@@ -1,6 +1,6 @@
 /**
- * The ready modules of the runs that are planned: each in one queue, waiting for its retry, or in a proposal. Runs that
- * may claim nothing now are parked; what freed them puts them back.
+ * Holds the ready modules of all planned runs. Each module is in one queue, waiting for a retry, or
+ * in a proposal. A run that cannot claim modules is parked until an event unblocks it.
  */
 import { runProblem } from '../cell/state/admission.ts';
 import {
@@ -19,12 +19,15 @@ import { INPUTS_LOOKED_MS } from './limits.ts';
 import { plannedRun, Queues, shareOf, type Bucket, type PlannedRun, type Queue } from './queues.ts';
 import type { Unapplied } from './unapplied.ts';
 
-/** Marks of a module: in no queue, in a queue or waiting for its retry, in a plan or a proposal. */
+/**
+ * The queueing states of a module: not queued, queued or waiting for a retry, and planned or
+ * proposed.
+ */
 const IDLE = 0;
 const QUEUED = 1;
 const PROPOSED = 2;
 
-/** Between two looks at how long everybody has waited. */
+/** Interval at which queue levels are recomputed for aging. */
 const AGE_EVERY_MS = 1_000;
 
 interface Retry {
@@ -32,7 +35,7 @@ interface Retry {
   readonly module: ModuleRecord;
 }
 
-/** A module that is passed over for now, and where it stood. */
+/** A module that is temporarily skipped, and the queue that it came from. */
 export interface Aside {
   readonly module: ModuleRecord;
   readonly queue: Queue;
@@ -47,7 +50,7 @@ function newRetries(): Heap<Retry> {
   });
 }
 
-/** Items came. */
+/** Grows the state array after a `foreach` has added items. */
 function growMarks(run: PlannedRun): void {
   const marks = new Uint8Array(Math.max(run.record.modules.length, 2 * run.marks.length));
   marks.set(run.marks);
@@ -58,7 +61,7 @@ export class ReadyModules {
   private readonly runs = new Map<RunNumber, PlannedRun>();
   private readonly queues = new Queues();
   private retries = newRetries();
-  /** Runs whose share, or whose right to claim, may have changed since the last call. */
+  /** Runs whose CPU share or ability to claim may have changed since the last planner call. */
   private readonly touched = new Set<PlannedRun>();
   private readonly unapplied: Unapplied;
   private readonly foresight: Foresight;
@@ -77,14 +80,17 @@ export class ReadyModules {
     this.agedAt = -Infinity;
   }
 
-  /** Ready modules in the queues; entries that went stale may be counted. */
+  /** Number of ready modules in the queues. Stale entries may be included. */
   get count(): number {
     let count = 0;
     for (const run of this.runs.values()) count += run.queued;
     return count;
   }
 
-  /** From here on modules of this run are queued, but none is given away before `complete`: the first to be claimed would be those that happened to be queued first. */
+  /**
+   * Starts queueing the modules of a run. None is claimed before `complete` is called, because
+   * otherwise the first modules enqueued would win regardless of their rank.
+   */
   add(record: RunRecord, remainingMs: Float64Array, averageMs: number): void {
     assert(!this.runs.has(record.number), 'the run was already added to the planner');
     this.runs.set(
@@ -93,7 +99,10 @@ export class ReadyModules {
     );
   }
 
-  /** @param since how long its work has waited already, wall ms. */
+  /**
+   * Makes the run's queues available for planning.
+   * @param since Wall-clock ms since which the run has been waiting.
+   */
   complete(state: CellState, number: RunNumber, since: number): void {
     const run = this.runs.get(number)!;
     run.complete = true;
@@ -111,18 +120,21 @@ export class ReadyModules {
     if (run.queued > 0) this.retries.filter((retry) => retry.module.run.number !== number);
   }
 
-  /** Something happened to this run: claims, results, a pause. */
+  /** Marks a run for review after a claim, a result or a pause. */
   touch(number: RunNumber): void {
     const run = this.runs.get(number);
     if (run !== undefined) this.touched.add(run);
   }
 
-  /** What may be claimed of any run may have changed. */
+  /** Marks all runs for review after a change that may affect any of them. */
   touchAll(): void {
     for (const run of this.runs.values()) this.touched.add(run);
   }
 
-  /** Nodes came, went or were drained: what waits may ask for less memory now, and belongs into other queues. */
+  /**
+   * Re-sorts modules into queues after nodes joined, left or were drained. A raised memory request
+   * may have shrunk as a result, which moves the module to another bucket.
+   */
   sortAgain(now: number): void {
     for (const run of this.runs.values()) {
       if (!run.raises) continue;
@@ -136,7 +148,10 @@ export class ReadyModules {
     }
   }
 
-  /** Nobody waited while the queue was paused. */
+  /**
+   * Restarts aging when the cluster queue is resumed, because paused time does not count as
+   * waiting.
+   */
   restart(now: number): void {
     for (const run of this.runs.values()) {
       for (const queue of run.queues.values()) queue.since = Math.max(queue.since, now);
@@ -155,14 +170,18 @@ export class ReadyModules {
     this.file(run, module, state.now);
   }
 
-  /** Its node came back while it waited for its retry, and was lost: now it waits for less. Rare, so all retries may be gone through. */
+  /**
+   * Moves a retry forward if its due time has become earlier. This happens when the module's node
+   * returned during the backoff and was then lost. It is rare, so scanning all retries is
+   * acceptable.
+   */
   private hasten(run: PlannedRun, module: ModuleRecord, now: number): void {
     const before = this.retries.size;
     this.retries.filter((retry) => retry.module !== module || retry.at <= module.notBefore);
     if (this.retries.size < before) this.file(run, module, now);
   }
 
-  /** Those whose retry has come are filed. */
+  /** Enqueues the modules whose retry is due. */
   wake(now: number): void {
     for (
       let top = this.retries.peek();
@@ -178,7 +197,7 @@ export class ReadyModules {
     }
   }
 
-  /** Wall ms at which the next retry becomes due, Infinity for none. */
+  /** Returns the wall-clock ms at which the next retry is due, or Infinity if there is none. */
   nextRetryAt(): number {
     for (let top = this.retries.peek(); top !== undefined; top = this.retries.peek()) {
       if (this.isWaiting(top.module)) return top.at;
@@ -189,7 +208,10 @@ export class ReadyModules {
     return Infinity;
   }
 
-  /** Puts everything in order for a plan at this time. @returns the buckets that may have something to give. */
+  /**
+   * Brings the queue order up to date for a plan at `now`.
+   * @returns the buckets that may have claimable modules.
+   */
   buckets(state: CellState, now: number): Iterable<Bucket> {
     for (const run of this.touched) this.review(state, run, now);
     this.touched.clear();
@@ -201,8 +223,9 @@ export class ReadyModules {
   }
 
   /**
-   * The best queue of a bucket, whose best module is really ready; what is not any more is dropped on the way. Within one
-   * plan a place only gets worse, so those that look best are looked at again and the others are not.
+   * Returns the best queue of a bucket whose first module is still ready, dropping stale entries on
+   * the way. A queue's rank only gets worse within one plan, so only the top queue has to be
+   * rechecked.
    */
   head(state: CellState, bucket: Bucket, now: number): Queue | undefined {
     for (let queue = bucket.queues.peek(); queue !== undefined; queue = bucket.queues.peek()) {
@@ -215,7 +238,8 @@ export class ReadyModules {
       const isAbsent = waits && module.notBefore <= now && waitsForInputs(state, module, now);
       if (waits && module.notBefore <= now && !isAbsent) return queue;
       this.shorten(queue, now);
-      // Who has them comes back, or somebody else is found who has, or they are made again: then it is claimed.
+      // Recheck unavailable inputs later. By then a node that has them may be online, or they may
+      // have been rebuilt.
       if (waits)
         this.retries.push({ at: isAbsent ? now + INPUTS_LOOKED_MS : module.notBefore, module });
       else this.forget(queue.run, module);
@@ -223,7 +247,7 @@ export class ReadyModules {
     return undefined;
   }
 
-  /** The best module of a queue is in a plan now, and counted as claimed. */
+  /** Removes the first module of a queue and marks it as planned. */
   take(state: CellState, queue: Queue, now: number): void {
     const module = queue.modules.peek()!;
     const { run } = queue;
@@ -234,7 +258,10 @@ export class ReadyModules {
     if (this.mayNotClaim(state, run)) this.review(state, run, now);
   }
 
-  /** The best module of a queue is passed over in this plan, so that others get their turn, until `bringBack`. */
+  /**
+   * Removes the first module of a queue until `bringBack` is called, so that other modules can be
+   * placed.
+   */
   setAside(queue: Queue, now: number): Aside {
     const module = queue.modules.peek()!;
     this.shorten(queue, now);
@@ -243,20 +270,21 @@ export class ReadyModules {
 
   bringBack({ module, queue }: Aside, now: number): void {
     const { run } = queue;
-    // It waits where it waited: a queue that was empty meanwhile is the same one.
+    // Restore the original queue object, even if it became empty, so that its waiting time is
+    // preserved.
     run.queues.set(queue.key, queue);
     queue.modules.push(module);
     if (queue.bucket === undefined) this.touched.add(run);
     else if (queue.modules.peek() === module) this.queues.place(queue, now);
   }
 
-  /** Nothing of this queue is given away before the next plan. */
+  /** Skips this queue for the rest of the current plan. */
   passOver(queue: Queue): void {
     this.queues.takeOut(queue);
     this.touched.add(queue.run);
   }
 
-  /** What a module takes, as far as anybody knows. */
+  /** Returns the best available estimate of a module's duration. */
   expectedMs(state: CellState, module: ModuleRecord): number {
     return (
       knownDurationMs(state, module) ??
@@ -265,7 +293,7 @@ export class ReadyModules {
     );
   }
 
-  /** The proposal of this module is over; if it is still ready, it queues again. */
+  /** Ends the proposal of a module and requeues the module if it is still ready. */
   putBack(state: CellState, module: ModuleRecord): void {
     const run = this.runs.get(module.run.number);
     if (run === undefined) return;
@@ -274,7 +302,7 @@ export class ReadyModules {
     if (module.phase !== 'claimed') this.enqueue(state, module);
   }
 
-  /** The best module of the queue is gone. */
+  /** Removes the first module of a queue, then reorders or deletes the queue. */
   private shorten(queue: Queue, now: number): void {
     queue.modules.pop();
     if (queue.modules.size === 0) this.queues.drop(queue);
@@ -294,7 +322,10 @@ export class ReadyModules {
     return runProblem(state, record, change.claims) !== '';
   }
 
-  /** Whether its queues stand in buckets, and where. */
+  /**
+   * Parks the run if it cannot claim modules. Otherwise updates the positions of its queues in
+   * their buckets.
+   */
   private review(state: CellState, run: PlannedRun, now: number): void {
     if (!run.complete) return;
     if (this.mayNotClaim(state, run)) {
@@ -303,7 +334,7 @@ export class ReadyModules {
       return;
     }
     for (const queue of run.queues.values()) {
-      // While it was parked it did not wait for others.
+      // Time spent parked does not count towards aging.
       if (run.parked) queue.since = Math.max(queue.since, now);
       this.queues.place(queue, now);
     }

@@ -1,4 +1,4 @@
-/** Cpu and memory per session that the state does not know of yet. */
+/** CPU and memory per session that the replicated state does not reflect yet. */
 import type { Requirement } from '../cell/spec/matching.ts';
 import { assert } from '../lib/assert.ts';
 import type { SessionId } from '../lib/ids.ts';
@@ -11,7 +11,7 @@ export interface Reservation {
 const NOTHING: Reservation = { milliCpu: 0, memory: 0 };
 
 export class Reservations {
-  /** Reservations are counted, because a module may ask for no cpu and no memory. */
+  /** Each entry has a count, because a reservation may be for no CPU and no memory. */
   private readonly bySession = new Map<
     SessionId,
     { count: number; milliCpu: number; memory: number }

@@ -1,6 +1,6 @@
 /**
- * Stragglers are executions that take much longer than predicted, of modules that ask for a hedge then. Each claim has
- * one: if it comes to nothing, there is no other.
+ * Plans hedges for stragglers: executions of modules with `hedge` that take much longer than
+ * predicted. Each claim gets at most one hedge, even if that hedge fails.
  */
 import { runProblem } from '../cell/state/admission.ts';
 import { hedgeProblem, isHedgeable } from '../cell/rules/hedges.ts';
@@ -18,21 +18,24 @@ import { Proposals } from './proposals.ts';
 import { triedNodes } from './tried.ts';
 import type { Unapplied } from './unapplied.ts';
 
-/** Fewer entries are never swept. */
+/** The watch heap is never swept while it has fewer entries than this. */
 const WATCHED_MIN = 1_000;
 
-/** Nothing shorter is worth a second execution, whatever was predicted. */
+/** An execution is never hedged before it has run this long, regardless of the prediction. */
 const STRAGGLER_MIN_MS = 1_000;
 
 interface Watched {
-  /** Wall ms when it takes too long. */
+  /** Wall-clock ms at which the execution becomes a straggler. */
   readonly at: number;
   readonly module: ModuleRecord;
-  /** Fence of the execution that is watched, the first one. */
+  /** The fence of the original execution. */
   readonly fence: Fence;
 }
 
-/** Wall ms from which this execution is too long, or undefined when nobody knows how long it should take. */
+/**
+ * Returns the wall-clock ms at which this execution becomes a straggler, or undefined if its
+ * duration cannot be predicted.
+ */
 function lateAt(state: CellState, module: ModuleRecord): number | undefined {
   const predicted = knownDurationMs(state, module);
   if (predicted === undefined) return undefined;
@@ -42,7 +45,7 @@ function lateAt(state: CellState, module: ModuleRecord): number | undefined {
   );
 }
 
-/** Whether modules of this pipeline fail there. */
+/** Whether modules of this pipeline should avoid the node. */
 type Avoided = (node: NodeId, pipeline: string) => boolean;
 
 export class Stragglers {
@@ -50,9 +53,15 @@ export class Stragglers {
   private readonly unapplied: Unapplied;
   private readonly foresight: Foresight;
   private watched = newWatch();
-  /** Entries at which those of modules that have ended are thrown out; else they would stay until they are due. */
+  /**
+   * The heap size that triggers a sweep of finished modules, which would otherwise stay until they
+   * are due.
+   */
   private sweepAt = WATCHED_MIN;
-  /** Modules that take too long and wait for a node for their hedge, with the fence of their first execution. */
+  /**
+   * Stragglers that are waiting for a node for their hedge, with the fence of their original
+   * execution.
+   */
   private readonly late = new Map<ModuleRecord, Fence>();
 
   constructor(unapplied: Unapplied, foresight: Foresight) {
@@ -60,7 +69,7 @@ export class Stragglers {
     this.foresight = foresight;
   }
 
-  /** Modules that are watched, with some that have ended. */
+  /** Number of watched executions, which may include finished ones. */
   get size(): number {
     return this.watched.size;
   }
@@ -78,7 +87,7 @@ export class Stragglers {
         if (module.fence === fence) this.watch(state, module);
   }
 
-  /** It was claimed. */
+  /** Starts watching a newly claimed module if it can be hedged. */
   watch(state: CellState, module: ModuleRecord): void {
     if (specOf(module).policy === undefined || !isHedgeable(module)) return;
     const at = lateAt(state, module);
@@ -89,7 +98,10 @@ export class Stragglers {
     this.sweepAt = Math.max(WATCHED_MIN, 2 * this.watched.size);
   }
 
-  /** Wall ms when the next one takes too long, Infinity for none. */
+  /**
+   * Returns the wall-clock ms at which the next execution becomes a straggler, or Infinity if there
+   * is none.
+   */
   nextAt(): number {
     for (let top = this.watched.peek(); top !== undefined; top = this.watched.peek()) {
       if (isAlone(top.module, top.fence)) return top.at;
@@ -98,7 +110,7 @@ export class Stragglers {
     return Infinity;
   }
 
-  /** Whether any takes too long now. */
+  /** Collects the executions that have become stragglers and returns whether any need a hedge. */
   areLate(now: number): boolean {
     while (this.nextAt() <= now) {
       const { module, fence } = this.watched.pop()!;
@@ -107,7 +119,10 @@ export class Stragglers {
     return this.late.size > 0;
   }
 
-  /** Plans hedges on what room is left, at most `max`. Modules that find no room are looked at again, others first. */
+  /**
+   * Plans up to `max` hedges on leftover capacity. Stragglers that find no capacity move to the
+   * back of the line.
+   */
   plan(state: CellState, rooms: readonly Room[], isAvoided: Avoided, max: number): ClaimItem[] {
     const items: ClaimItem[] = [];
     let looks = Math.min(this.late.size, STRAGGLER_LOOKS_MAX);

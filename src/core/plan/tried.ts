@@ -1,13 +1,18 @@
-/** Where a module has come to nothing: its next execution, and its hedge, go elsewhere if they can. */
+/**
+ * Tracks the nodes where a module failed or was lost. Its retries and hedges prefer other nodes.
+ */
 import type { ModuleRecord } from '../cell/state/state.ts';
 import type { NodeId } from '../lib/ids.ts';
 
-/** How many of its executions failed, or were lost, on each node. */
+/** The number of a module's executions that failed or were lost, by node. */
 export type Tried = ReadonlyMap<NodeId, number>;
 
 const nowhere: Tried = new Map();
 
-/** In this generation: what it takes may have been something else before. Of an item its own. */
+/**
+ * Counts only the current generation, because earlier ones may have had different inputs. Each
+ * `foreach` item is counted separately.
+ */
 export function triedNodes({ executions, staleFence }: ModuleRecord): Tried {
   if (executions.length === 0) return nowhere;
   const tried = new Map<NodeId, number>();

@@ -1,7 +1,8 @@
 /**
- * What is on its way into the log, as far as planning must count it: claims that were proposed hold room on their node,
- * the seats of their limits and a part of their run's share; results in sight give the same back. Each is taken out again
- * when the state itself says how things are. Kept in holdings, since the specification of a run that ends is reduced.
+ * Accounts for proposed entries that are not yet applied. A proposed claim holds capacity on its
+ * node, permits of its limits and part of its run's CPU share, and a proposed result releases them.
+ * Each adjustment is removed once the state reflects it. The amounts are copied into holdings,
+ * because a finished run drops most of its specification.
  */
 import type { Requirement } from '../cell/spec/matching.ts';
 import { limitsOf } from '../cell/state/permits.ts';
@@ -10,16 +11,16 @@ import type { Limit } from '../cell/spec/types.ts';
 import type { RunNumber, SessionId } from '../lib/ids.ts';
 import { Reservations } from './reservations.ts';
 
-/** What a run will have more than the state says; may be less than nothing. */
+/** The pending change to a run's claims and CPU, relative to the state. It may be negative. */
 export interface RunChange {
   readonly run: RunNumber;
   claims: number;
   milliCpu: number;
-  /** Holdings and planners that look at it. */
+  /** Reference count of the holdings and planners that use this object. */
   users: number;
 }
 
-/** One claim, or the end of one. */
+/** The resources that one pending claim takes or one pending result releases. */
 export interface Holding {
   readonly session: SessionId;
   readonly change: RunChange;
@@ -28,14 +29,14 @@ export interface Holding {
 }
 
 export class Unapplied {
-  /** By claims that are not applied yet. */
+  /** Capacity taken by claims that are not yet applied. */
   readonly reserved = new Reservations();
-  /** By results that are not applied yet. */
+  /** Capacity released by results that are not yet applied. */
   readonly freed = new Reservations();
   private readonly runs = new Map<RunNumber, RunChange>();
   private readonly seats = new Map<string, number>();
 
-  /** To look at until `leave`. */
+  /** Returns the pending change of a run. The caller must release it with `leave`. */
   changeOf(run: RunNumber): RunChange {
     let change = this.runs.get(run);
     if (change === undefined)
@@ -48,12 +49,12 @@ export class Unapplied {
     if (--change.users === 0 && this.runs.get(change.run) === change) this.runs.delete(change.run);
   }
 
-  /** Claims that a run will have beyond those of the state. */
+  /** Returns the pending change to the number of a run's claims. */
   pendingClaims(run: RunNumber): number {
     return this.runs.get(run)?.claims ?? 0;
   }
 
-  /** Claims that will hold a limit's key, beyond those of the state. */
+  /** Returns the pending change to the number of permits held for a limit key. */
   seatsOf(key: string): number {
     return this.seats.get(key) ?? 0;
   }
@@ -65,7 +66,7 @@ export class Unapplied {
     this.seats.clear();
   }
 
-  /** A claim is planned. */
+  /** Reserves the resources of a planned claim. */
   claim(module: ModuleRecord, session: SessionId): Holding {
     const holding = this.hold(module, session);
     this.reserved.add(session, holding.requirement);
@@ -79,7 +80,7 @@ export class Unapplied {
     this.leave(holding.change);
   }
 
-  /** A claim is about to end. */
+  /** Counts the resources of a claim as free because its result has been proposed. */
   end(module: ModuleRecord, session: SessionId): Holding {
     const holding = this.hold(module, session);
     this.freed.add(session, holding.requirement);

@@ -1,8 +1,10 @@
 /**
- * The leader's next membership step (PROTOCOL §5): a pure function of what it sees. It proposes at most one step; the
- * Raft core refuses what is not legal yet, and the caller asks again later.
+ * Decides the leader's next membership change as a pure function of its view of the cluster. It
+ * proposes at most one step. The Raft core refuses steps that are not yet legal, and the caller
+ * retries later. See docs/internals/raft.md.
  *
- *   n stable live members   1 → 1 voter   2 → 1 voter + standby   3–4 → 3   5 and more → 5; up to 2 standbys beyond
+ *   stable live members   1   2             3–4   5 or more
+ *   voters                1   1 + standby   3     5, plus up to 2 standbys
  */
 import type { LogIndex, MemberId, NodeId } from '../lib/ids.ts';
 import { isJoint, sameMembers } from './config.ts';
@@ -10,29 +12,35 @@ import { REMOVED_MAX, STANDBYS_MAX } from './limits.ts';
 import { majorityOf } from './quorum.ts';
 import type { Config, FollowerProgress } from './types.ts';
 
-/** A member as the leader knows it from beacons and sessions. */
+/** The leader's view of a member, from beacons and sessions. */
 export interface AutopilotMember {
   readonly member: MemberId;
   readonly node: NodeId;
   readonly alive: boolean;
-  /** Alive without a break for so long. */
+  /** How long the member has been continuously alive. */
   readonly stableMs: number;
-  /** False for a node that must not store the log, or cannot read it. */
+  /** False for a node that must not store the log or cannot read it. */
   readonly voteAllowed: boolean;
-  /** Machine; voters prefer different ones. */
+  /** The host that the member runs on. Voters are spread over different hosts where possible. */
   readonly host: string;
-  /** How often it vanished and came back of late. */
+  /** How often the member has recently disappeared and returned. */
   readonly flaps: number;
   readonly uptimeMs: number;
 }
 
 export interface AutopilotOptions {
   readonly electionMs: number;
-  /** A voter dead for so long is replaced; a replacement is stable for so long. */
+  /**
+   * A voter is replaced after being dead this long, and its replacement must have been stable this
+   * long.
+   */
   readonly voterDeadMs: number;
-  /** A member dead for so long is evicted for good. */
+  /** A member that is dead this long is evicted permanently. */
   readonly memberForgottenMs: number;
-  /** Standbys beyond those that are on their way to become voters. @default 2 */
+  /**
+   * Number of standbys to keep in addition to those awaiting promotion.
+   * @default 2
+   */
   readonly spareStandbys?: number;
 }
 
@@ -41,13 +49,13 @@ export interface AutopilotInput {
   readonly config: Config;
   readonly lastIndex: LogIndex;
   readonly progress: readonly FollowerProgress[];
-  /** Everybody who could be a member, at most one per node that is alive. */
+  /** All candidates for membership, with at most one live member per node. */
   readonly members: readonly AutopilotMember[];
-  /** For members that are or were in the configuration and are dead: for how long. */
+  /** How long each dead member of the current or an earlier configuration has been dead. */
   readonly deadMs: ReadonlyMap<MemberId, number>;
-  /** Members that asked to leave. */
+  /** Members that have requested to leave. */
   readonly leaving: ReadonlySet<MemberId>;
-  /** Members whose disk raised an alarm. */
+  /** Members that raised an alarm because their disk appears to be rolled back or cloned. */
   readonly alarmed: ReadonlySet<MemberId>;
   readonly now: number;
   readonly options: AutopilotOptions;
@@ -68,7 +76,10 @@ export function targetVoters(liveMembers: number): 1 | 3 | 5 {
   return liveMembers >= 3 ? 3 : 1;
 }
 
-/** What the present leader should do next; undefined when all is as it should be, or nothing can be done yet. */
+/**
+ * Returns the leader's next step, or undefined if the configuration is as desired or cannot be
+ * changed yet.
+ */
 export function nextMembershipStep(input: AutopilotInput): AutopilotStep | undefined {
   const view = new View(input);
   if (isJoint(input.config))
@@ -95,7 +106,7 @@ interface VoterChoice {
   readonly why: string;
 }
 
-/** The input with its questions answered. */
+/** Wraps the input with lookups and predicates about members. */
 class View {
   readonly input: AutopilotInput;
   readonly #members: ReadonlyMap<MemberId, AutopilotMember>;
@@ -123,7 +134,9 @@ class View {
     return this.isAlive(id) ? 0 : (this.input.deadMs.get(id) ?? 0);
   }
 
-  /** Leaves, is not allowed to vote, or cannot be trusted. */
+  /**
+   * Whether the member must be removed because it is leaving, may not vote, or has raised an alarm.
+   */
   mustGo(id: MemberId): boolean {
     return (
       this.input.leaving.has(id) ||
@@ -132,12 +145,15 @@ class View {
     );
   }
 
-  /** May be given a place now. */
+  /** Whether the member may become a voter or standby now. */
   isEligible(id: MemberId): boolean {
     return this.isAlive(id) && !this.mustGo(id) && !this.input.config.removed.includes(id);
   }
 
-  /** A voter dead for a moment keeps its place; it may be back before anything is decided. */
+  /**
+   * Whether a voter keeps its vote. A briefly dead voter does, because it may return before it
+   * could be replaced.
+   */
   keepsVote(id: MemberId): boolean {
     return !this.mustGo(id) && this.deadMs(id) < this.input.options.voterDeadMs;
   }
@@ -160,7 +176,10 @@ class View {
     return voters.filter((id) => this.isAlive(id)).length >= majorityOf(voters.length);
   }
 
-  /** Best first: the living, other hosts than `taken`, fewer flaps, longer uptime, lower id. Greedy, so hosts spread as they are taken. */
+  /**
+   * Picks the best `count` candidates: live ones first, then those on other hosts than `taken`,
+   * fewer flaps, longer uptime and lower ID. It picks greedily, so the result is spread over hosts.
+   */
   pick(candidates: readonly MemberId[], count: number, taken: readonly MemberId[]): MemberId[] {
     const left = [...candidates];
     const picked: MemberId[] = [];
@@ -190,8 +209,9 @@ class View {
 }
 
 /**
- * Inside the joint phase a leader that is not part of what follows gives way to somebody who is: to one who wants to
- * leave as well if there is no other, since only the next leader can end the change.
+ * Transfers leadership during joint consensus if the leader is not in the new voter set. If
+ * necessary the target is a voter that also wants to leave, because only the next leader can
+ * complete the change.
  */
 function handOver(view: View): AutopilotStep | undefined {
   const { config, self } = view.input;
@@ -205,26 +225,32 @@ function handOver(view: View): AutopilotStep | undefined {
     : { type: 'transfer', target, why: `${self} is not among the next voters` };
 }
 
-/** Largest legal size that is wanted and can be filled. */
+/** Returns the largest legal voter count that exceeds neither `wanted` nor `available`. */
 function fillable(wanted: number, available: number): number {
   return [5, 3, 1].find((size) => size <= wanted && size <= available) ?? 0;
 }
 
-/** The leader goes: voters without it and without the dead, who take over inside the joint phase. */
+/**
+ * Chooses the voters for when the leader leaves, excluding it and dead voters. One of them takes
+ * over during joint consensus.
+ */
 function votersWithoutLeader(view: View): VoterChoice {
   const { config, self } = view.input;
   const stay = config.voters.filter((id) => id !== self && view.isEligible(id));
   const promotable = view.promotable();
   const live = countLive(view);
   const size = fillable(targetVoters(live), stay.length + promotable.length);
-  // Nobody can take over yet: at least let the others catch up as standbys.
+  // No member can take over yet. Keep the voters and let the others catch up as standbys.
   if (size === 0) return { voters: config.voters, why: '' };
   const kept = view.pick(stay, size, []);
   const voters = [...kept, ...view.pick(promotable, size - kept.length, kept)];
   return { voters, why: `leader ${self} is leaving` };
 }
 
-/** Members that count for the target: voters that keep their place, and everybody who could be given one. */
+/**
+ * Counts the members that determine the target voter count: voters that keep their vote, plus all
+ * eligible members.
+ */
 function countLive(view: View): number {
   const { config, members, self } = view.input;
   const counted = new Set(
@@ -251,12 +277,13 @@ function nextVoters(view: View): VoterChoice {
     };
   }
   const asked = gone.some((id) => view.mustGo(id));
-  // Who takes the place of a dead voter has shown that it stays; somebody who says goodbye is not made to wait.
+  // A replacement for a dead voter must have proved stable. A voter that leaves deliberately is
+  // replaced without that delay.
   const substitutes = asked
     ? promotable
     : promotable.filter((id) => (view.member(id)?.stableMs ?? 0) >= options.voterDeadMs);
   const size = fillable(target, stay.length + substitutes.length);
-  // A dead voter does no harm while its substitute is still catching up.
+  // Keep a dead voter while its replacement is catching up, since it does no harm.
   if (!asked && size < target) return { voters: config.voters, why: '' };
   const kept = [
     self,
@@ -273,14 +300,17 @@ function nextVoters(view: View): VoterChoice {
   };
 }
 
-/** Present standbys first, so that nothing churns; then members that are on their way to become voters, then spares. */
+/**
+ * Chooses the standbys. Current standbys come first to avoid churn, then demoted voters, then other
+ * members.
+ */
 function chooseStandbys(view: View, voters: readonly MemberId[]): MemberId[] {
   const { config, members, options } = view.input;
   const live = countLive(view);
   const spare = options.spareStandbys ?? 2;
   const wanted = Math.min(Math.max(0, targetVoters(live) - voters.length) + spare, STANDBYS_MAX);
   const free = (id: MemberId): boolean => !voters.includes(id);
-  // A standby that is dead for a moment keeps its place like a voter.
+  // Like a voter, a standby keeps its role while it is only briefly dead.
   const present = config.standbys.filter(
     (id) => free(id) && view.keepsVote(id) && !config.removed.includes(id),
   );
@@ -296,7 +326,10 @@ function chooseStandbys(view: View, voters: readonly MemberId[]): MemberId[] {
   return standbys;
 }
 
-/** Gone for good: forgotten, or with a disk that cannot be trusted. Whoever only leaves may come back. */
+/**
+ * Chooses the members to evict permanently: those dead for too long and those with an untrusted
+ * disk. A member that merely leaves may rejoin.
+ */
 function chooseRemoved(
   view: View,
   voters: readonly MemberId[],

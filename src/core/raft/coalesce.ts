@@ -1,11 +1,15 @@
-/** Saves messages that a later one to the same member makes needless. Losing any message is legal, so this is, too. */
+/**
+ * Drops messages that a later message to the same member makes redundant. This is safe because Raft
+ * tolerates message loss.
+ */
 import { APPEND_BYTES_MAX, APPEND_ENTRIES_MAX, entryBytes } from './limits.ts';
 import type { Entry, RaftMessage } from './types.ts';
 
 /**
- * Drops from the messages of one frame to one member, in order of sending, those that a later one covers: an empty
- * Append followed by any Append of that leadership (the later round answers for the earlier one and carries its
- * commit), and an acknowledgement followed by one that goes at least as far. Appends that continue each other become one.
+ * Coalesces the messages of one frame to one member, given in send order. An empty Append is
+ * dropped if a later Append of the same term follows, because that one has a later round and
+ * carries the commit index. An acknowledgement is dropped if a later one covers at least as much.
+ * Contiguous Appends are joined.
  */
 export function coalesce(messages: readonly RaftMessage[]): RaftMessage[] {
   if (messages.length < 2) return [...messages];
@@ -34,7 +38,10 @@ export function coalesce(messages: readonly RaftMessage[]): RaftMessage[] {
 
 type Append = Extract<RaftMessage, { readonly type: 'append' }>;
 
-/** A joined Append begins where the first one did, and has the round and the commit of the last. It keeps to the bounds of any. */
+/**
+ * Joins contiguous Appends within the usual size limits. The result starts where the first one did
+ * and has the round and commit index of the last.
+ */
 function joinAppends(messages: RaftMessage[]): RaftMessage[] {
   if (messages.length < 2) return messages;
   const joined: RaftMessage[] = [];

@@ -1,37 +1,42 @@
-/** Questions about a configuration. */
+/** Queries on a Raft membership configuration. */
 import type { MemberId } from '../lib/ids.ts';
 import type { Config } from './types.ts';
 
 export const EMPTY_CONFIG: Config = { voters: [], outgoing: [], standbys: [], removed: [] };
 
-/** True while votes and commits need both majorities. */
+/**
+ * Whether the configuration is in joint consensus, where votes and commits need both majorities.
+ */
 export function isJoint(config: Config): boolean {
   return config.outgoing.length > 0;
 }
 
-/** Has a vote in either half. */
+/** Whether the member is in the incoming or outgoing voter set. */
 export function isVoter(config: Config, member: MemberId): boolean {
   return config.voters.includes(member) || config.outgoing.includes(member);
 }
 
-/** Receives the log: voter of either half, or standby. */
+/** Whether the member receives the log, as a voter or a standby. */
 export function isMember(config: Config, member: MemberId): boolean {
   return isVoter(config, member) || config.standbys.includes(member);
 }
 
-/** Everybody who receives the log, each once. */
+/** Returns all members that receive the log, without duplicates. */
 export function membersOf(config: Config): MemberId[] {
   return [...new Set([...config.voters, ...config.outgoing, ...config.standbys])];
 }
 
-/** Everybody with a vote, each once. */
+/** Returns the incoming and outgoing voters, without duplicates. */
 export function votersOf(config: Config): MemberId[] {
   return config.outgoing.length === 0
     ? [...config.voters]
     : [...new Set([...config.voters, ...config.outgoing])];
 }
 
-/** Evicted for good. A joint entry already names who goes, but they are heard until the final entry commits. */
+/**
+ * Whether the member is permanently evicted. A joint entry already lists the members being removed,
+ * but their messages are accepted until the final entry commits.
+ */
 export function isRemoved(config: Config, member: MemberId): boolean {
   return config.removed.includes(member) && !isMember(config, member);
 }

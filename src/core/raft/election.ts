@@ -1,4 +1,7 @@
-/** Elections: PROTOCOL §3 rules 1, 3, 5, 7, 8, 9 and 11, and the receiving end of a transfer (rule 2). */
+/**
+ * Leader election: rules 1, 3, 5, 7, 8, 9 and 11, and the target's side of a leadership transfer
+ * (rule 2). The rules are numbered in docs/internals/raft.md.
+ */
 import type { LogIndex, MemberId, Term } from '../lib/ids.ts';
 import { mutant } from '../lib/mutants.ts';
 import { votersOf } from './config.ts';
@@ -9,7 +12,7 @@ import type { LinkState, RaftMessage } from './types.ts';
 
 type Message<T extends RaftMessage['type']> = Extract<RaftMessage, { readonly type: T }>;
 
-/** Time for an election, or, on a member without a vote, to admit that no leader is heard any more. */
+/** Starts an election if the timeout has expired. A non-voting member only forgets its leader. */
 export function electionDue(core: Core): void {
   if (core.state.role === 'leader' || core.now < core.electionAt) return;
   if (!core.mayCampaign) {
@@ -18,7 +21,7 @@ export function electionDue(core: Core): void {
   } else if (core.now < core.heldUntil) {
     core.electionAt = core.heldUntil + core.retryDelay();
   } else if (core.state.role === 'candidate' && !core.outbox.isSynced(core.state.voteSequence)) {
-    // The disk is slow: a new term would only add to its queue.
+    // The candidate's own vote is not synced yet. A new term would only add writes to a slow disk.
     core.electionAt = core.now + core.retryDelay();
   } else if (mutant(core, 'no-prevote')) {
     campaign(core, false);
@@ -27,7 +30,10 @@ export function electionDue(core: Core): void {
   }
 }
 
-/** follower / candidate → preCandidate: ask whether an election could be won, without touching any term. */
+/**
+ * Transitions from follower or candidate to preCandidate. PreVote checks whether an election could
+ * be won without changing any term.
+ */
 function preCampaign(core: Core): void {
   const lostLeader = core.lostLeaderFresh;
   const { state } = core;
@@ -57,7 +63,7 @@ function preCampaign(core: Core): void {
     if (voter !== core.self) core.outbox.send(voter, message);
 }
 
-/** preCandidate → candidate, or follower → candidate when the leader handed over. */
+/** Transitions to candidate, either after winning PreVote or directly on a leadership transfer. */
 export function campaign(core: Core, transfer: boolean): void {
   core.becomeFollower(core.term, '');
   core.setHard(core.term + 1, core.self);
@@ -68,7 +74,8 @@ export function campaign(core: Core, transfer: boolean): void {
     voteSequence,
     candidacy: undefined,
   };
-  // Never the fast retry of rule 8: two candidates that split a vote must not stay in step.
+  // Always use the randomised delay, never the fixed fast retry, so that two candidates that split
+  // a vote do not collide again.
   core.electionAt = core.now + core.retryDelay();
   const message: RaftMessage = {
     type: 'vote',
@@ -82,7 +89,8 @@ export function campaign(core: Core, transfer: boolean): void {
 }
 
 /**
- * Counts the ballots and takes the step that follows: a won PreVote begins the real campaign, a lost one makes a follower.
+ * Counts the ballots and acts on the result. Winning PreVote starts the real election, and losing
+ * reverts to follower.
  * @returns whether this node has won the real election. The caller then makes it the leader.
  */
 export function settleElection(core: Core): boolean {
@@ -92,7 +100,7 @@ export function settleElection(core: Core): boolean {
   if (result === 'won' && state.role === 'candidate') return true;
   if (state.candidacy !== undefined && countBallots(core, state.candidacy) === 'won') return true;
   if (result === 'won') campaign(core, false);
-  // Lost: the retry is already set.
+  // After a lost election the retry timer is already set.
   else if (result === 'lost') core.becomeFollower(core.term, '');
   return false;
 }
@@ -116,7 +124,10 @@ function isUpToDate(core: Core, lastIndex: LogIndex, lastTerm: Term): boolean {
   );
 }
 
-/** A leader that asks for votes itself leads no more: do not wait for its timeout. */
+/**
+ * Forgets the current leader if it is requesting votes. It has evidently stepped down, so there is
+ * no need to wait for a timeout.
+ */
 function forgetCampaigningLeader(core: Core, from: MemberId, term: Term): void {
   if (
     from === core.leader &&
@@ -138,7 +149,8 @@ export function onPreVote(core: Core, from: MemberId, message: PreVote): void {
     core.leader !== '' &&
     core.links.get(core.leader) === 'down'
   ) {
-    // The own connection is gone too: look before answering (rule 8).
+    // This node has lost its connection to the leader too, so redial the leader before replying
+    // (rule 8).
     if (core.heldPreVotes.size >= HELD_PRE_VOTES_MAX) return;
     if (core.heldPreVotes.size === 0) core.outbox.note({ type: 'redial', peer: core.leader });
     core.heldPreVotes.set(from, message);
@@ -159,7 +171,7 @@ function answerPreVote(core: Core, from: MemberId, message: PreVote, hears: bool
   });
 }
 
-/** The leader was heard, or its redial was decided: answer what waited for it. */
+/** Replies to the held PreVotes after a message from the leader arrives or the redial completes. */
 export function releaseHeldPreVotes(core: Core): void {
   if (core.heldPreVotes.size === 0) return;
   const held = [...core.heldPreVotes];
@@ -203,14 +215,19 @@ export function onVoteReply(core: Core, from: MemberId, message: Message<'voteRe
   else if (state.role === 'preCandidate') state.candidacy?.ballots.set(from, message.granted);
 }
 
-/** Somebody is ahead: follow into its term, with no leader known yet, and try again soon if that was our own campaign. */
+/**
+ * Becomes a follower in a higher term with no known leader. If this node was not a follower, it
+ * campaigns again soon.
+ */
 export function adoptTerm(core: Core, term: Term): void {
   const wasFollower = core.state.role === 'follower';
   core.becomeFollower(term, '');
   if (!wasFollower) core.electionAt = core.now + core.retryDelay();
 }
 
-/** The leader hands over: campaign at once, without PreVote (rule 2). */
+/**
+ * Handles a leadership transfer to this node by campaigning immediately, without PreVote (rule 2).
+ */
 export function onTimeoutNow(core: Core, from: MemberId, message: Message<'timeoutNow'>): void {
   if (message.term !== core.term || core.state.role !== 'follower' || from !== core.leader) return;
   if (!core.mayCampaign || core.now < core.heldUntil) return;
@@ -222,7 +239,10 @@ export function onTimeoutNow(core: Core, from: MemberId, message: Message<'timeo
   campaign(core, true);
 }
 
-/** A connection changed. Only the one to the leader matters here; leaders look at all of them for the planner lease. */
+/**
+ * Records a change of connection state. A follower reacts only to its link to the leader, while a
+ * leader uses all links for the planner lease.
+ */
 export function onLink(core: Core, peer: MemberId, state: LinkState): void {
   const before = core.links.get(peer) ?? 'up';
   core.setLink(peer, state);
@@ -233,7 +253,8 @@ export function onLink(core: Core, peer: MemberId, state: LinkState): void {
   }
   if (state === 'down' && before === 'up') core.outbox.note({ type: 'redial', peer });
   if (state === 'gone') {
-    // Forgotten, not only doubted: a new process may come up on that address a moment later.
+    // Forget the leader entirely, because a new process may appear at the same address a moment
+    // later.
     core.becomeFollower(core.term, '');
     core.lostLeaderAt = core.now;
     core.electionAt = Math.min(
@@ -244,7 +265,10 @@ export function onLink(core: Core, peer: MemberId, state: LinkState): void {
   if (before !== 'up' || state === 'gone') releaseHeldPreVotes(core);
 }
 
-/** The caller found a reason why this node must not lead for now. */
+/**
+ * Steps down and suspends campaigning, because the runtime has found this node temporarily unfit to
+ * lead.
+ */
 export function onStepDown(core: Core): void {
   core.heldUntil = core.now + 2 * core.timing.electionMs;
   if (core.state.role === 'follower') return;
@@ -253,8 +277,8 @@ export function onStepDown(core: Core): void {
 }
 
 /**
- * Others stand first, if they can: a node that is slow all the time would be elected again and again otherwise, each time for
- * as long as it takes until it is found unfit.
+ * Allows campaigning again after a full election timeout, so that other nodes get to campaign
+ * first. Otherwise a persistently slow node would be re-elected and found unfit over and over.
  */
 export function onResume(core: Core): void {
   core.heldUntil = -Infinity;

@@ -1,4 +1,4 @@
-/** The follower's side: Append and snapshots from a leader. */
+/** The follower side of replication: handles Appends and snapshots from a leader. */
 import type { LogIndex, MemberId, Term } from '../lib/ids.ts';
 import { mutant } from '../lib/mutants.ts';
 import { releaseHeldPreVotes } from './election.ts';
@@ -7,14 +7,19 @@ import type { Entry, RaftMessage, SnapshotMeta } from './types.ts';
 
 type Append = Extract<RaftMessage, { readonly type: 'append' }>;
 
-/** Where the answer goes: echoes of the Append, or zeros for a snapshot. */
+/**
+ * The recipient of a reply and the fields to echo: those of the Append, or zeros for a snapshot.
+ */
 interface Question {
   readonly from: MemberId;
   readonly sentAt: number;
   readonly round: number;
 }
 
-/** Follow `from` in `term`. False if that is not possible: an old term, or a second leader in this one. */
+/**
+ * Accepts `from` as the leader of `term`. Raises an alarm and returns false if the term already has
+ * another leader.
+ */
 function acceptLeader(core: Core, from: MemberId, term: Term): boolean {
   if (
     term === core.term &&
@@ -39,7 +44,8 @@ function acceptLeader(core: Core, from: MemberId, term: Term): boolean {
 export function onAppend(core: Core, from: MemberId, message: Append): void {
   const question: Question = { from, sentAt: message.sentAt, round: message.round };
   if (message.term < core.term) {
-    // No echo: the same member may lead again in the term that this answer carries, and would take it for its own.
+    // Do not echo the round. The sender may be leader again in the term of this reply and would
+    // mistake it for a reply to a current Append.
     reject(core, { from, sentAt: 0, round: 0 }, core.log.lastIndex);
     return;
   }
@@ -54,7 +60,7 @@ export function onAppend(core: Core, from: MemberId, message: Append): void {
     });
     return;
   }
-  // What the snapshot or a commit covers agrees with every leader.
+  // Committed entries, including those in the snapshot, match the log of every leader.
   const known = prevIndex <= core.commitIndex || core.log.termAt(prevIndex) === prevTerm;
   if (!known) {
     const meet = core.log.lastWithTermAtMost(prevIndex, prevTerm);
@@ -73,7 +79,10 @@ export function onAppend(core: Core, from: MemberId, message: Append): void {
   );
 }
 
-/** A peer's frame decodes, but that does not make it an Append that a leader would send. */
+/**
+ * Checks the indexes and terms of an Append. A frame that decodes may still not be one that a
+ * correct leader would send.
+ */
 function isWellFormed(message: Append): boolean {
   let term = message.prevTerm;
   let index = message.prevIndex;
@@ -85,7 +94,10 @@ function isWellFormed(message: Append): boolean {
   return true;
 }
 
-/** Where the Append differs from what is committed here: never, unless a disk was rolled back, cloned or damaged. */
+/**
+ * Returns the index at which the Append conflicts with a committed entry. This only happens if a
+ * disk was rolled back, cloned or damaged.
+ */
 function contradicts(core: Core, message: Append): LogIndex | undefined {
   const differs = (index: LogIndex, term: Term): boolean =>
     index <= core.commitIndex && (core.log.termAt(index) ?? term) !== term;
@@ -93,7 +105,9 @@ function contradicts(core: Core, message: Append): LogIndex | undefined {
   return message.entries.find((entry) => differs(entry.index, entry.term))?.index;
 }
 
-/** Skips what is there already, cuts at the first conflict, appends the rest. */
+/**
+ * Skips entries that are already in the log, truncates at the first conflict and appends the rest.
+ */
 function takeEntries(core: Core, entries: readonly Entry[]): void {
   const fresh = entries.findIndex(
     (entry) => entry.index > core.commitIndex && core.log.termAt(entry.index) !== entry.term,
@@ -109,7 +123,10 @@ function takeEntries(core: Core, entries: readonly Entry[]): void {
   core.outbox.append(rest);
 }
 
-/** Rule 10: `index` is what this very message proved, never the own last index. */
+/**
+ * Sends a successful reply. `index` must be what this message covered, never the follower's last
+ * index (rule 10).
+ */
 function acknowledge(
   core: Core,
   question: Question,
@@ -139,7 +156,10 @@ function reject(core: Core, question: Question, hint: LogIndex): void {
   });
 }
 
-/** A verified snapshot waits beside the log: put it in force, or say that it is not needed. */
+/**
+ * Installs a verified snapshot from the leader unless the log already covers it, then acknowledges
+ * it.
+ */
 export function onSnapshotArrived(
   core: Core,
   from: MemberId,
@@ -154,7 +174,8 @@ export function onSnapshotArrived(
   if (meta.term > term || !acceptLeader(core, from, term)) return;
   if (meta.index > core.commitIndex) {
     if (core.log.termAt(meta.index) === meta.term && !mutant(core, 'snapshot-drops-acked-tail')) {
-      // The log has all of it, and perhaps acked entries after it that a reset would lose (Raft §7).
+      // The log contains the whole snapshot, and a reset could lose acknowledged entries after it
+      // (section 7 of the Raft paper).
       core.setCommit(meta.index);
     } else {
       core.outbox.snapshot(meta, core.commitIndex);

@@ -1,4 +1,4 @@
-/** Becoming leader, appending, and deciding what is committed. */
+/** The leader's log handling: taking office, appending entries and advancing the commit index. */
 import type { LogIndex, MemberId } from '../lib/ids.ts';
 import { mutant } from '../lib/mutants.ts';
 import { isJoint, membersOf } from './config.ts';
@@ -10,7 +10,7 @@ import type { Config, Entry, EntryKind } from './types.ts';
 
 const NO_DATA = new Uint8Array(0);
 
-/** candidate → leader. */
+/** Transitions from candidate to leader and appends the Noop entry of the new term. */
 export function becomeLeader(core: Core): void {
   const { lastIndex } = core.log;
   const leading: Leading = {
@@ -40,8 +40,9 @@ export function becomeLeader(core: Core): void {
 }
 
 /**
- * Keeps one Progress for everybody who receives the log. A member that left is still sent the configuration that says so,
- * for one election timeout at most: otherwise it would campaign for ever in the belief that it still has a vote.
+ * Maintains one Progress per member that receives the log. A removed member is still sent the
+ * configuration that removes it, for at most one election timeout. Otherwise it would consider
+ * itself a voter and campaign forever.
  */
 function followMembers(core: Core, leading: Leading): void {
   const members = new Set(membersOf(core.config));
@@ -57,7 +58,10 @@ function followMembers(core: Core, leading: Leading): void {
   }
 }
 
-/** Forgets those who left once they know it, or have had time enough. */
+/**
+ * Stops replicating to removed members once they have learned of their removal or their deadline
+ * has passed.
+ */
 export function dropLeft(core: Core, leading: Leading): void {
   for (const { member, leaves, matchIndex, sentCommit } of leading.progress.values()) {
     if (leaves === undefined) continue;
@@ -66,7 +70,7 @@ export function dropLeft(core: Core, leading: Leading): void {
   }
 }
 
-/** Appends to the own log; what has to be sent follows when the step settles. */
+/** Appends entries to the leader's log. They are replicated at the end of the step. */
 export function appendEntries(
   core: Core,
   leading: Leading,
@@ -84,18 +88,24 @@ export function appendEntries(
   core.outbox.append(entries);
 }
 
-/** A configuration is effective from its append on (§5). */
+/** Appends a configuration, which takes effect immediately, before it is committed. */
 export function appendConfig(core: Core, leading: Leading, config: Config): void {
   appendEntries(core, leading, 'config', [NO_DATA], config);
   followMembers(core, leading);
 }
 
-/** Highest index of the own log that may be counted. */
+/**
+ * Returns the highest index of the leader's own log that counts towards a quorum, which is the last
+ * synced one.
+ */
 export function ownMatchIndex(core: Core): LogIndex {
   return mutant(core, 'leader-counts-unsynced') ? core.log.lastIndex : core.outbox.durableIndex;
 }
 
-/** Rule 6: only an entry of this term is committed by counting; earlier ones follow from it. */
+/**
+ * Advances the commit index. Only entries of the current term are committed by counting replicas;
+ * earlier ones are committed implicitly (rule 6).
+ */
 export function maybeCommit(core: Core, leading: Leading): void {
   const config = mutant(core, 'single-majority-in-joint')
     ? { voters: core.config.voters, outgoing: [] }
@@ -111,8 +121,9 @@ export function maybeCommit(core: Core, leading: Leading): void {
 }
 
 /**
- * A committed joint configuration is finished by the leader itself, after its Noop, unless it is not part of what
- * follows: then a voter of the new set has to take over first (§5, S9).
+ * Appends the final configuration once the joint one and this term's Noop are committed. A leader
+ * that is not in the new voter set must transfer leadership instead (invariant S9 in
+ * docs/internals/invariants.md).
  */
 export function maybeFinishJoint(core: Core, leading: Leading): void {
   const { config } = core;

@@ -1,20 +1,24 @@
 /**
- * Who answers the leader, by the *send* time of what was answered: CheckQuorum (rule 4) and the planner lease (§4).
- * Both are advice: no commit, vote or read depends on them.
+ * CheckQuorum (rule 4) and the planner lease. Both measure contact with followers by the *send*
+ * time of acknowledged Appends. Both are advisory: no commit, vote or read depends on them. See
+ * docs/internals/leases.md.
  */
 import type { MemberId } from '../lib/ids.ts';
 import { mutant } from '../lib/mutants.ts';
 import { quorumReached, quorumVote } from './quorum.ts';
 import type { Core, Leading } from './state.ts';
 
-/** Newest time at which a quorum, the leader included, had been sent something that it acknowledged. */
+/**
+ * Returns the latest time such that a quorum, including the leader, has acknowledged an Append sent
+ * at or after it.
+ */
 function quorumContactAt(core: Core, leading: Leading): number {
   return quorumReached(core.config, (member) =>
     member === core.self ? core.now : (leading.progress.get(member)?.lastAckedSentAt ?? -Infinity),
   );
 }
 
-/** Rule 4: step down after E without a majority. */
+/** Steps down after one election timeout without contact to a quorum (rule 4). */
 export function checkQuorum(core: Core): void {
   if (core.state.role !== 'leader' || mutant(core, 'no-check-quorum')) return;
   if (
@@ -26,7 +30,10 @@ export function checkQuorum(core: Core): void {
   core.electionAt = core.now + core.electionTimeout();
 }
 
-/** A leader plans only while a majority answers it, its connections are up and nobody is being handed the leadership. */
+/**
+ * Whether the leader holds the planner lease: a quorum is connected and responding, and no
+ * leadership transfer is in progress.
+ */
 export function mayPlan(core: Core, now: number): boolean {
   const leading = core.state;
   if (

@@ -1,62 +1,82 @@
-/** Every bound and fixed delay of the Raft core. */
+/** Limits and fixed delays of the Raft core. */
 
-/** Entries in one Append. */
+/** Maximum number of entries in one Append. */
 export const APPEND_ENTRIES_MAX = 1024;
-/** Payload of one Append; a single larger entry still travels alone. Heartbeats wait behind it on a slow link. */
+/**
+ * Maximum payload of one Append, because heartbeats queue behind it on a slow link. A single larger
+ * entry is sent alone.
+ */
 export const APPEND_BYTES_MAX = 256 * 1024;
-/** Appends with entries that one follower may leave unanswered. */
+/** Maximum number of unacknowledged Appends with entries per follower. */
 export const INFLIGHT_APPENDS_MAX = 64;
-/** Their payload together, so that a stalled follower costs a bounded send queue. */
+/**
+ * Maximum unacknowledged payload per follower, which bounds the send queue to a stalled follower.
+ */
 export const INFLIGHT_BYTES_MAX = 8 * 1024 * 1024;
 /**
- * Payload that one follower may leave unanswered over a slow link, and until its first answers tell how fast the link
- * is.
+ * The initial and minimum in-flight window per follower. It applies on slow links and until the
+ * first replies show how fast the link is.
  */
 export const INFLIGHT_BYTES_MIN = 256 * 1024;
-/** Largest command; PROTOCOL §1: a bigger Submit travels in parts. */
+/** Maximum size of a command. A larger Submit is split into parts. */
 export const ENTRY_BYTES_MAX = 256 * 1024;
-/** Appended but not committed on the leader; beyond it `propose` is refused. */
+/** Maximum size of the leader's uncommitted entries. Beyond it, `propose` is refused. */
 export const UNCOMMITTED_BYTES_MAX = 64 * 1024 * 1024;
-/** Entries kept before a snapshot, so that a follower which is a little behind needs no snapshot. */
+/**
+ * Entries kept from before a snapshot, so that a slightly lagging follower does not need the
+ * snapshot.
+ */
 export const COMPACTED_TAIL_ENTRIES_MAX = 1024;
 export const COMPACTED_TAIL_BYTES_MAX = 4 * 1024 * 1024;
 /**
- * Kept in memory as long as a follower that answers needs it: one that is sent a snapshot over a slow link, and then what came
- * meanwhile, would else be sent one snapshot after the other. So many times as many entries as above, and so many bytes.
+ * Bounds of the longer log tail kept while a responding follower is catching up: a multiple of
+ * COMPACTED_TAIL_ENTRIES_MAX, and a size in bytes. Without it, a follower on a slow link would need
+ * one snapshot after another.
  */
 export const CATCH_UP_TAIL_FACTOR = 64;
 export const CATCH_UP_TAIL_BYTES_MAX = 64 * 1024 * 1024;
-/** A follower whose last answer is older than so many election timeouts is not waited for. */
+/** No log tail is kept for a follower that has not replied for this many election timeouts. */
 export const CATCH_UP_SILENT_FACTOR = 4;
-/** ReadIndex requests that wait for a majority. */
+/** Maximum number of ReadIndex requests waiting for a quorum. */
 export const READS_PENDING_MAX = 4096;
-/** PreVotes held back while the leader is redialled. */
+/** Maximum number of PreVotes held while the leader is being redialled. */
 export const HELD_PRE_VOTES_MAX = 16;
-/** Peers whose connection is known to be down or gone. */
+/** Maximum number of peers tracked as `down` or `gone`. */
 export const BROKEN_LINKS_MAX = 64;
-/** Two real standbys plus the four promotees of a growth from 1 to 5. */
+/**
+ * Maximum number of standbys: two spares plus the four promotees of a growth from 1 to 5 voters.
+ */
 export const STANDBYS_MAX = 6;
-/** Ids that never return; each costs a line in every config entry. */
+/** Maximum number of evicted member IDs. Each one takes space in every configuration entry. */
 export const REMOVED_MAX = 1024;
-/** Legal sizes of a simple voter set (PROTOCOL S9): never an even one. */
+/**
+ * The legal sizes of a voter set, which are never even (invariant S9 in
+ * docs/internals/invariants.md).
+ */
 export const VOTER_COUNTS: readonly number[] = [1, 3, 5];
 
-/** Rule 7: wait after a failed election, U[min, max). */
+/** The delay after a failed election is uniform in [RETRY_MIN_MS, RETRY_MAX_MS) (rule 7). */
 export const RETRY_MIN_MS = 100;
 export const RETRY_MAX_MS = 400;
 /**
- * Rule 11: voters that lose their leader stand one after the other, so far apart. Two of them split the vote only if
- * a message takes longer than that.
+ * Voters that lose their leader campaign in turn, this far apart (rule 11). Two of them split the
+ * vote only if a message takes longer than this.
  */
 export const TURN_MS = 50;
-/** Rule 11: added to a turn at random, for voters whose configurations differ and give them the same one. */
+/**
+ * Maximum jitter added to a voter's turn, in case differing configurations give two voters the same
+ * turn (rule 11).
+ */
 export const TURN_SPREAD_MS = 10;
-/** Rule 8: wait before the first turn after the leader's process is known to be gone, until the others know it too. */
+/**
+ * Delay before the first campaign after the leader's process is found to be gone, so that the other
+ * voters can notice too (rule 8).
+ */
 export const LOST_LEADER_WAIT_MS = 10;
-/** Rule 8: wait after a failed PreVote on the fast path. */
+/** Delay after a failed PreVote when the leader's process is known to be gone (rule 8). */
 export const LOST_LEADER_RETRY_MS = 50;
 
-/** Fixed cost of an entry on the wire and in memory, for the byte bounds. */
+/** Fixed overhead of an entry on the wire and in memory, counted towards the byte limits. */
 const ENTRY_OVERHEAD_BYTES = 32;
 const CONFIG_MEMBER_BYTES = 96;
 

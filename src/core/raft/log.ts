@@ -1,6 +1,7 @@
 /**
- * The log in memory: the entries after a base, the newest snapshot, and which configuration is in force where. Keeps no
- * copy of anything: entries are shared with the effects that carry them.
+ * The in-memory Raft log: the entries after a base index, the newest snapshot, and the
+ * configuration in effect at each index. Entries are never copied; they are shared with the effects
+ * that carry them.
  */
 import { assert } from '../lib/assert.ts';
 import type { LogIndex, Term } from '../lib/ids.ts';
@@ -22,13 +23,19 @@ interface ConfigAt {
 }
 
 export class RaftLog {
-  /** Entry before `#entries[0]`: at or before the snapshot, so always committed. */
+  /**
+   * Index of the entry before `#entries[0]`. It is at or before the snapshot and therefore
+   * committed.
+   */
   #baseIndex: LogIndex;
   #baseTerm: Term;
   readonly #tailEntriesMax: number;
   #entries: Entry[] = [];
   #snapshot: SnapshotMeta;
-  /** Rising by index; the first one is the configuration of the snapshot (or the empty one at 0). */
+  /**
+   * Configurations in index order, starting with that of the snapshot (or the empty one at index
+   * 0).
+   */
   #configs: ConfigAt[];
 
   constructor(
@@ -50,7 +57,7 @@ export class RaftLog {
     return this.#snapshot;
   }
 
-  /** First index that `entry` can return, if the log reaches that far. */
+  /** The lowest index that `entry` can return, if the log is that long. */
   get firstIndex(): LogIndex {
     return this.#baseIndex + 1;
   }
@@ -63,7 +70,7 @@ export class RaftLog {
     return this.#entries.at(-1)?.term ?? this.#baseTerm;
   }
 
-  /** Effective as soon as it is appended. */
+  /** The latest configuration, which takes effect as soon as it is appended. */
   get config(): Config {
     return this.#configs.at(-1)!.config;
   }
@@ -72,7 +79,10 @@ export class RaftLog {
     return this.#configs.at(-1)!.index;
   }
 
-  /** Configuration in force at `index`; only the newest few can be asked for. */
+  /**
+   * Returns the configuration in effect at `index`. Configurations from before the snapshot are not
+   * kept.
+   */
   configAt(index: LogIndex): Config {
     for (let i = this.#configs.length - 1; i > 0; i -= 1) {
       const item = this.#configs[i]!;
@@ -81,7 +91,10 @@ export class RaftLog {
     return this.#configs[0]!.config;
   }
 
-  /** Term of the entry at `index`; undefined before the base or after the end. Index 0 has term 0. */
+  /**
+   * Returns the term of the entry at `index`, or undefined before the base or after the end. Index
+   * 0 has term 0.
+   */
   termAt(index: LogIndex): Term | undefined {
     if (index === this.#baseIndex) return this.#baseTerm;
     return this.#entries[index - this.#baseIndex - 1]?.term;
@@ -91,13 +104,16 @@ export class RaftLog {
     return this.#entries[index - this.#baseIndex - 1];
   }
 
-  /** Entries `from`…`to`, both included, as far as they are held. */
+  /** Returns the entries from `from` to `to` inclusive that are still in the log. */
   slice(from: LogIndex, to: LogIndex): Entry[] {
     const start = Math.max(from, this.firstIndex);
     return to < start ? [] : this.#entries.slice(start - this.#baseIndex - 1, to - this.#baseIndex);
   }
 
-  /** Entries from `from` to `last` for one Append: at least one if there is one, within the message bounds. */
+  /**
+   * Returns as many entries from `from` to `last` as fit into one Append, and at least one if the
+   * range is not empty.
+   */
   batch(from: LogIndex, last: LogIndex): Entry[] {
     let bytes = 0;
     let to = from - 1;
@@ -122,7 +138,10 @@ export class RaftLog {
     }
   }
 
-  /** Drops everything after `index`; a configuration that goes with it falls back to the one before. */
+  /**
+   * Drops all entries after `index`. If that drops a configuration, the previous one takes effect
+   * again.
+   */
   truncateAfter(index: LogIndex): void {
     assert(
       index >= this.#snapshot.index,
@@ -133,8 +152,9 @@ export class RaftLog {
   }
 
   /**
-   * Largest index ≤ `from` whose term is ≤ `term`: where two logs may still agree, given that one has `term` at `from`.
-   * Terms only rise along a log, so this is a binary search. One before the base when the answer is not held any more.
+   * Returns the largest index ≤ `from` whose term is ≤ `term`. This is the last point where this
+   * log can match one that has `term` at `from`. Terms never decrease along a log, so a binary
+   * search works. Returns the index before the base if the answer has been compacted away.
    */
   lastWithTermAtMost(from: LogIndex, term: Term): LogIndex {
     let low = this.#baseIndex - 1;
@@ -149,8 +169,9 @@ export class RaftLog {
   }
 
   /**
-   * A snapshot of a committed prefix is synced: drop what it covers but for a bounded tail for slow followers.
-   * @param needed a longer one from here on, since somebody is just catching up.
+   * Drops the entries covered by a synced snapshot, except a bounded tail for slow followers.
+   * @param needed A follower that is catching up needs the entries after this index, so a longer
+   * tail is allowed for them.
    */
   compact(meta: SnapshotMeta, needed: LogIndex = meta.index): void {
     assert(
@@ -179,7 +200,7 @@ export class RaftLog {
     this.#baseTerm = term;
   }
 
-  /** A snapshot from a leader replaces the whole log. */
+  /** Replaces the whole log with a snapshot from the leader. */
   reset(meta: SnapshotMeta): void {
     this.#snapshot = meta;
     this.#baseIndex = meta.index;

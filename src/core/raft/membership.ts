@@ -1,4 +1,6 @@
-/** Proposed changes of the configuration: which are legal, and which entry they start with (PROTOCOL §5, rule 6). */
+/**
+ * Validates proposed membership changes and appends their first entry. See docs/internals/raft.md.
+ */
 import type { MemberId } from '../lib/ids.ts';
 import { mutant } from '../lib/mutants.ts';
 import { isJoint, sameMembers } from './config.ts';
@@ -13,14 +15,14 @@ export interface ConfigProposal {
   readonly removed: readonly MemberId[];
 }
 
-/** Leader only: append the change, or refuse it with a reason. */
+/** Appends the proposed configuration on the leader, or refuses it with a reason. */
 export function onProposeConfig(core: Core, proposal: ConfigProposal): void {
   if (core.state.role !== 'leader') {
     core.outbox.note({ type: 'refused', reason: 'not leader' });
     return;
   }
   const current = core.config;
-  // `removed` only grows, whatever the caller remembered of it.
+  // The `removed` set only grows, even if the proposal omits earlier members.
   const removed = [...new Set([...current.removed, ...proposal.removed])];
   const reason =
     notNow(core, core.state) ??
@@ -66,7 +68,7 @@ function malformed(
   const { voters, standbys } = proposal;
   if (new Set([...voters, ...standbys]).size !== voters.length + standbys.length)
     return 'a member is listed twice';
-  // A set that is not touched may stay as it is: tests and old logs have others.
+  // An unchanged voter set may have any size, because tests and old logs contain other sizes.
   if (!VOTER_COUNTS.includes(voters.length) && !sameMembers(current.voters, voters))
     return `${voters.length} voters, expected 1, 3 or 5`;
   if (standbys.length > STANDBYS_MAX) return `${standbys.length} standbys, at most ${STANDBYS_MAX}`;
@@ -76,7 +78,10 @@ function malformed(
   return back === undefined ? undefined : `${back} was removed and cannot rejoin`;
 }
 
-/** Each promotee must be a standby that acked, synced, the last index as it was at some moment of the last E. */
+/**
+ * Checks that each promotee is a standby that has synced the leader's last index as of some time
+ * within the last election timeout.
+ */
 function notCaughtUp(
   core: Core,
   leading: Leading,
@@ -94,6 +99,7 @@ function isCaughtUp(core: Core, leading: Leading, member: MemberId): boolean {
   if (progress === undefined) return false;
   const since = core.now - core.timing.electionMs;
   if (progress.lastAckedSentAt < since || progress.state !== 'replicate') return false;
-  // Under steady load the newest entries are always on their way, so the tip of a moment ago counts.
+  // Under steady load the newest entries are always in flight, so having reached a recent last
+  // index is enough.
   return progress.matchIndex === core.log.lastIndex || progress.caughtUpAt >= since;
 }

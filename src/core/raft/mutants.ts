@@ -1,6 +1,6 @@
 /**
- * Test-only switches, one per rule: each breaks the core in the way its sentence says, and a test or the simulator must
- * notice. A rule whose mutant nobody notices is a rule that nobody tests.
+ * Test-only switches that each disable one rule of the Raft core, as `breaks` describes. A test or
+ * the simulator must detect every mutant; otherwise its rule is untested.
  */
 export const raftMutants = [
   {

@@ -1,6 +1,7 @@
 /**
- * What one step wants done, and how much of what earlier steps wanted is synced. The rule "fsync before replying" lives
- * here: a message that depends on the disk rides in the persist effect, or goes out at once when nothing is unsynced.
+ * Collects the effects of one step and tracks which earlier writes are synced. It enforces "fsync
+ * before replying": a message that depends on the disk is attached to the persist effect, or sent
+ * immediately if everything is already synced.
  */
 import { assert } from '../lib/assert.ts';
 import type { LogIndex, MemberId } from '../lib/ids.ts';
@@ -8,14 +9,20 @@ import { mutant, type Mutants } from '../lib/mutants.ts';
 import type { RaftMutant } from './mutants.ts';
 import type { Entry, HardState, Outgoing, RaftEffect, RaftMessage, SnapshotMeta } from './types.ts';
 
-/** Why a message has to wait for the disk; each kind has a mutant `reply-before-sync-<kind>`. */
+/**
+ * The reason why a message must wait for a sync. Each kind has a mutant named
+ * `reply-before-sync-<kind>`.
+ */
 export type SyncKind = 'term' | 'vote' | 'append' | 'snapshot';
 
 type Note = Exclude<RaftEffect, { readonly type: 'persist' | 'send' }>;
 
 interface PendingLog {
   readonly sequence: number;
-  /** Last index that this persist effect makes durable; lowered when a later step truncates. */
+  /**
+   * The last index that this persist effect makes durable. It is lowered if a later step truncates
+   * the log.
+   */
   lastIndex: LogIndex;
 }
 
@@ -38,12 +45,12 @@ export class Outbox {
     this.mutants = mutants;
   }
 
-  /** Last log index that is synced on this disk, as far as it still belongs to the log. */
+  /** The last index of the current log that is synced to disk. */
   get durableIndex(): LogIndex {
     return this.#durableIndex;
   }
 
-  /** Sequence that this step's persist effect gets. */
+  /** The sequence number that this step's persist effect will get. */
   get nextSequence(): number {
     return this.#issued + 1;
   }
@@ -72,12 +79,12 @@ export class Outbox {
     for (const entry of entries) this.#entries.push(entry);
   }
 
-  /** Needs no sync. */
+  /** Sends a message without waiting for a sync. */
   send(to: MemberId, message: RaftMessage): void {
     this.#direct.push({ type: 'send', to, message });
   }
 
-  /** Leaves when everything up to and with this step is synced. */
+  /** Sends a message after all writes up to and including this step are synced. */
   sendSynced(kind: SyncKind, to: MemberId, message: RaftMessage): void {
     if (mutant(this, `reply-before-sync-${kind}`)) this.send(to, message);
     else this.#afterSync.push({ to, message });
@@ -87,7 +94,7 @@ export class Outbox {
     this.#notes.push(note);
   }
 
-  /** Everything up to persist effect `sequence` is synced. */
+  /** Records that all persist effects up to `sequence` are synced. */
   persisted(sequence: number): void {
     assert(sequence <= this.#issued, `persisted ${sequence} but only ${this.#issued} issued`);
     if (sequence <= this.#synced) return;
@@ -101,7 +108,10 @@ export class Outbox {
     if (done > 0) this.#pending.splice(0, done);
   }
 
-  /** Ends the step. Order: role, persist, send, the rest as it came. */
+  /**
+   * Ends the step and returns its effects: role, persist, sends, then the rest in the order they
+   * were added.
+   */
   flush(role: RaftEffect | undefined): RaftEffect[] {
     const effects: RaftEffect[] = role === undefined ? [] : [role];
     const writes =
@@ -139,8 +149,8 @@ export class Outbox {
   }
 
   /**
-   * Entries after `index` no longer belong to the log, though they may be on disk or on their way: none of them may
-   * count as durable when an older sync completes.
+   * Removes the entries after `index` from the durable range. They are no longer in the log, so
+   * they must not count as durable when an earlier sync completes.
    */
   #lowerTo(index: LogIndex): void {
     this.#durableIndex = Math.min(this.#durableIndex, index);

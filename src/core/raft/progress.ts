@@ -1,9 +1,10 @@
 /**
- * One follower as its leader sees it.
+ * The leader's replication state for one follower. In `probe` it sends one Append at a time until
+ * the logs match. In `replicate` it pipelines Appends, bounded by count and bytes.
  *
- *   probe ──ok──▶ replicate ──rejected──▶ probe        one Append at a time until the logs are known to meet,
- *   probe / replicate ──log too short──▶ snapshot      then a pipeline bounded in messages and bytes
- *   snapshot ──ok or reachable again──▶ probe / replicate
+ *   probe ──ok──▶ replicate ──rejected──▶ probe
+ *   probe / replicate ──entries compacted──▶ snapshot
+ *   snapshot ──ok or log reachable again──▶ probe / replicate
  */
 import type { LogIndex, MemberId } from '../lib/ids.ts';
 import { INFLIGHT_APPENDS_MAX, INFLIGHT_BYTES_MAX, INFLIGHT_BYTES_MIN } from './limits.ts';
@@ -21,22 +22,28 @@ export class Progress {
   /** Highest index known to be synced on the follower. */
   matchIndex: LogIndex = 0;
   nextIndex: LogIndex;
-  /** Commit index that the newest Append carried. */
+  /** The commit index in the most recent Append to this follower. */
   sentCommit: LogIndex = -1;
-  /** Probe: one is unanswered, so do not send more. */
+  /** Whether a probe is unanswered, in which case no further entries are sent. */
   probeSent = false;
-  /** First round sent with the present `nextIndex` as probe: rejections of lower rounds speak of something older. */
+  /**
+   * The round of the first probe at the current `nextIndex`. Rejections of earlier rounds are
+   * stale.
+   */
   probeRound = 0;
-  /** Highest round that was answered. */
+  /** The highest round that the follower has replied to. */
   ackedRound = 0;
   lastAckedSentAt = -Infinity;
   caughtUpAt = -Infinity;
   snapshotAskedAt = -Infinity;
-  /** The snapshot that it gets is of this entry or a later one. */
+  /** A lower bound on the index of the snapshot that the follower is receiving. */
   snapshotFrom: LogIndex = 0;
-  /** No longer a member: still sent the log up to the configuration that says so, until `until` at most. */
+  /**
+   * Set for a removed member. It is still sent the log up to `index`, the configuration that
+   * removes it, but not after the time `until`.
+   */
   leaves: { readonly index: LogIndex; readonly until: number } | undefined;
-  /** The log went backwards once; said so already. */
+  /** Whether an alarm has already been raised because the follower's log shrank. */
   alarmed = false;
   #inflight: Inflight[] = [];
   #inflightBytes = 0;
@@ -75,7 +82,10 @@ export class Progress {
     this.#clearInflight();
   }
 
-  /** @param from newest snapshot here. The one that is asked for again may be on its way still. */
+  /**
+   * @param from Index of the leader's newest snapshot. It is ignored on a repeated request, because
+   * the earlier snapshot may still be in transit.
+   */
   becomeSnapshot(now: number, from: LogIndex): void {
     if (this.state !== 'snapshot') this.snapshotFrom = from;
     this.state = 'snapshot';
@@ -83,7 +93,7 @@ export class Progress {
     this.#clearInflight();
   }
 
-  /** An Append that ends at `lastIndex` leaves. */
+  /** Records that an Append ending at `lastIndex` was sent. */
   sent(
     lastIndex: LogIndex,
     entryCount: number,
@@ -101,22 +111,28 @@ export class Progress {
     }
   }
 
-  /** That Append ended at the leader's last index. Only the oldest unanswered one is kept, so load cannot starve it. */
+  /**
+   * Records an Append that ended at the leader's last index. Only the oldest unanswered one is
+   * kept, so that steady load cannot prevent `caughtUpAt` from advancing.
+   */
   sentTip(index: LogIndex, sentAt: number): void {
     this.#tip ??= { index, sentAt };
   }
 
   /**
-   * What is under way to a follower must be answered well within E, or the heartbeats behind it come too late and every
-   * burst of big entries costs the leader its office: the window grows while answers are quick and halves when they are
-   * slow. @param slowMs an answer after this long was slow.
+   * Records an acknowledgement and resizes the in-flight window, which doubles while replies are
+   * fast and halves when they are slow. In-flight data must be acknowledged well within an election
+   * timeout. Otherwise the heartbeats behind it arrive late, and every burst of large entries
+   * deposes the leader.
+   * @param slowMs A reply that takes longer than this is slow.
    */
   acked(index: LogIndex, now: number, slowMs: number): void {
     if (index > this.matchIndex) this.matchIndex = index;
     if (this.state === 'replicate' && this.nextIndex <= index) this.nextIndex = index + 1;
     let done = 0;
     let [oldestAt, newestAt] = [now, -Infinity];
-    // Of bytes: many small Appends say nothing about what the link carries.
+    // Only the byte limit counts as full here, because many small Appends reveal nothing about the
+    // bandwidth.
     const wasFull = this.#inflightBytes >= this.#bytesMax;
     for (const item of this.#inflight) {
       if (item.lastIndex > index) break;
@@ -126,7 +142,8 @@ export class Progress {
       newestAt = item.sentAt;
     }
     if (done > 0) this.#inflight.splice(0, done);
-    // Once for each window: what was sent before the last change says nothing about the present size.
+    // Resize at most once per window. Appends sent before the last resize do not reflect the
+    // current size.
     if (done > 0 && newestAt >= this.#resizedAt)
       this.#resize(now, now - oldestAt > slowMs, wasFull);
     if (this.#tip !== undefined && index >= this.#tip.index) {
@@ -135,7 +152,7 @@ export class Progress {
     }
   }
 
-  /** The follower turned out to hold less than it had acked. */
+  /** Lowers `matchIndex` for a follower that has lost entries that it had acknowledged. */
   regressed(matchIndex: LogIndex): void {
     this.matchIndex = matchIndex;
     this.caughtUpAt = -Infinity;

@@ -1,17 +1,20 @@
-/** Majorities, simple and joint. Pure arithmetic; checked against etcd's tables and a slow oracle. */
+/**
+ * Quorum arithmetic for simple and joint configurations. It is tested against etcd's tables and a
+ * naive implementation.
+ */
 import type { MemberId } from '../lib/ids.ts';
 import type { Config } from './types.ts';
 
 export type VoteResult = 'won' | 'lost' | 'pending';
 
-/** Smallest number of members that is more than half of `size`. */
+/** Returns the smallest number that is more than half of `size`. */
 export function majorityOf(size: number): number {
   return Math.floor(size / 2) + 1;
 }
 
 /**
- * Largest value that a majority of `members` has reached: their k-th largest, k = majority.
- * An empty set has reached everything (Infinity), which makes it neutral in a joint quorum.
+ * Returns the largest value that a majority of `members` has reached. An empty set returns
+ * Infinity, which makes it neutral in a joint quorum.
  */
 export function majorityReached(
   members: readonly MemberId[],
@@ -21,7 +24,8 @@ export function majorityReached(
   if (size === 0) return Infinity;
   const values: number[] = [];
   for (const member of members) {
-    // Insertion sort, falling: sets have at most five members and this runs for every acknowledged append.
+    // Insertion sort in descending order. Sets have at most five members, and this runs for every
+    // acknowledged Append.
     const value = valueOf(member);
     let place = values.length;
     while (place > 0 && values[place - 1]! < value) {
@@ -33,7 +37,9 @@ export function majorityReached(
   return values[majorityOf(size) - 1]!;
 }
 
-/** Largest value that a quorum of the configuration has reached: both majorities while it is joint. */
+/**
+ * Returns the largest value that a quorum has reached. A joint configuration needs both majorities.
+ */
 export function quorumReached(
   config: Pick<Config, 'voters' | 'outgoing'>,
   valueOf: (member: MemberId) => number,
@@ -44,7 +50,10 @@ export function quorumReached(
     : Math.min(incoming, majorityReached(config.outgoing, valueOf));
 }
 
-/** Result of a vote in one set; `undefined` = not answered. An empty set wins. */
+/**
+ * Returns the result of a vote in one voter set. `voteOf` returns undefined for a member that has
+ * not replied. An empty set counts as won.
+ */
 export function majorityVote(
   members: readonly MemberId[],
   voteOf: (member: MemberId) => boolean | undefined,
@@ -61,7 +70,9 @@ export function majorityVote(
   return granted + open >= needed ? 'pending' : 'lost';
 }
 
-/** Joint vote: lost if either half is lost, won if both are won. */
+/**
+ * Returns the result of a joint vote: lost if either voter set is lost, and won if both are won.
+ */
 export function quorumVote(
   config: Pick<Config, 'voters' | 'outgoing'>,
   voteOf: (member: MemberId) => boolean | undefined,

@@ -1,6 +1,7 @@
 /**
- * The Raft core of one member of one cell: a state machine without clock, disk or network. `step` is the only door;
- * what it wants done comes back as effects (PROTOCOL §1–§5, src/core/raft/DESIGN.md).
+ * The Raft state machine of one member of one cell. It has no clock, disk or network: all input
+ * goes through `step`, which returns the effects to perform. See docs/internals/raft.md and
+ * src/core/raft/DESIGN.md.
  */
 import { unreachable } from '../lib/assert.ts';
 import type { LogIndex, MemberId, Term } from '../lib/ids.ts';
@@ -43,15 +44,15 @@ import type {
 export class Raft {
   readonly #core: Core;
 
-  /** Starts as follower in the state that the disk holds. */
+  /** Starts as a follower with the state read from disk. */
   constructor(init: RaftInit) {
     this.#core = new Core(init);
   }
 
   /**
-   * Takes one input and returns what it causes: `role` first, then at most one `persist`, then `send`s, then the rest
-   * in the order it happened. Inputs from peers never throw; a broken promise of the caller (a gap in sequences or in
-   * the log) is an assertion.
+   * Processes one input and returns its effects: `role` first, then at most one `persist`, then
+   * `send` effects, then the rest in order. Input from peers never throws. A contract violation by
+   * the caller, such as a gap in sequence numbers or in the log, fails an assertion.
    */
   step(input: RaftInput): RaftEffect[] {
     const core = this.#core;
@@ -81,7 +82,10 @@ export class Raft {
     return this.#core.votedFor;
   }
 
-  /** Last known leader of this term, itself included; '' when none is known. It may be dead: see `hearsLeader`. */
+  /**
+   * The last known leader of this term, possibly this node, or '' if none is known. It may be dead;
+   * see `hearsLeader`.
+   */
   get leader(): MemberId | '' {
     return this.#core.leader;
   }
@@ -98,12 +102,12 @@ export class Raft {
     return this.#core.log.lastTerm;
   }
 
-  /** Newest snapshot in force. */
+  /** The newest installed snapshot. */
   get snapshot(): SnapshotMeta {
     return this.#core.log.snapshot;
   }
 
-  /** Latest configuration in the log: effective although it may not be committed yet. */
+  /** The latest configuration in the log. It is in effect even if it is not committed yet. */
   get config(): Config {
     return this.#core.config;
   }
@@ -116,39 +120,48 @@ export class Raft {
     return this.#core.log.configAt(this.#core.commitIndex);
   }
 
-  /** In force at a committed index that no snapshot covers yet. */
+  /** Returns the configuration in effect at a committed index at or after the newest snapshot. */
   configAt(index: LogIndex): Config {
     return this.#core.log.configAt(index);
   }
 
-  /** A change is on its way: not committed, or joint. */
+  /**
+   * Whether a membership change is in progress, meaning that the configuration is uncommitted or
+   * joint.
+   */
   get configChangePending(): boolean {
     return isJoint(this.#core.config) || this.#core.log.configIndex > this.#core.commitIndex;
   }
 
-  /** Last index of the present log that is synced on this disk. */
+  /** The last index of the current log that is synced to disk. */
   get persistedIndex(): LogIndex {
     return this.#core.outbox.durableIndex;
   }
 
-  /** Target of a transfer under way, else ''. */
+  /** The target of the leadership transfer in progress, or '' if there is none. */
   get transferTarget(): MemberId | '' {
     return this.#core.state.role === 'leader' ? (this.#core.state.transfer?.target ?? '') : '';
   }
 
-  /** Monotonic ms at which the next `tick` is needed; Infinity when only messages can change anything. */
+  /**
+   * Monotonic ms at which the next `tick` is needed, or Infinity if only messages can change the
+   * state.
+   */
   get nextTickAt(): number {
     return this.#core.state.role === 'leader'
       ? this.#core.state.heartbeatAt
       : this.#core.electionAt;
   }
 
-  /** Undefined outside the log, also for entries that a snapshot replaced (a bounded tail before it is kept). */
+  /**
+   * Returns the entry at `index`, or undefined if it is beyond the log or compacted. A bounded tail
+   * before the snapshot is kept.
+   */
   entry(index: LogIndex): Entry | undefined {
     return this.#core.log.entry(index);
   }
 
-  /** Entries `from`…`to`, both included, as far as the log holds them. */
+  /** Returns the entries from `from` to `to` inclusive that are still in the log. */
   entries(from: LogIndex, to: LogIndex): Entry[] {
     return this.#core.log.slice(from, to);
   }
@@ -157,17 +170,23 @@ export class Raft {
     return this.#core.log.termAt(index);
   }
 
-  /** Planner lease: whether planning now is likely to be committed. Advice, never a promise. */
+  /**
+   * Whether this node holds the planner lease, so that claims planned now are likely to commit.
+   * This is advisory only.
+   */
   mayPlan(now: number): boolean {
     return mayPlan(this.#core, now);
   }
 
-  /** Whether a live leader is known, itself included: within E of its last word. */
+  /**
+   * Whether this node is the leader or has received a message from the leader within one election
+   * timeout.
+   */
   hearsLeader(now: number): boolean {
     return this.#core.hearsLeader(now);
   }
 
-  /** For whoever checks the bounds; nothing depends on it. */
+  /** Current sizes of the bounded structures. Only invariant checks use this. */
   get load(): RaftLoad {
     const { state, log, heldPreVotes, links } = this.#core;
     const leading = state.role === 'leader' ? state : undefined;
@@ -188,7 +207,10 @@ export class Raft {
     };
   }
 
-  /** One per follower and standby while leading, else empty. */
+  /**
+   * Returns the progress of each follower and standby, or an empty list if this node is not the
+   * leader.
+   */
   progress(): FollowerProgress[] {
     const { state } = this.#core;
     return state.role === 'leader'
@@ -198,7 +220,10 @@ export class Raft {
       : [];
   }
 
-  /** @returns whether a heartbeat is due with this input. */
+  /**
+   * Dispatches one input.
+   * @returns whether a heartbeat is due.
+   */
   #handle(input: RaftInput): boolean {
     const core = this.#core;
     switch (input.type) {
@@ -313,12 +338,13 @@ export class Raft {
     const core = this.#core;
     core.outbox.persisted(sequence);
     const { state } = core;
-    // A slow disk must not eat the time that the others have to answer.
+    // Restart the election timer once the vote is synced, so that a slow disk does not use up the
+    // time that other voters have to reply.
     if (state.role === 'candidate' && sequence >= state.voteSequence && state.ballots.size === 1)
       core.electionAt = Math.max(core.electionAt, core.now + core.retryDelay());
   }
 
-  /** What follows from an input whatever it was, in one place and in one order. */
+  /** Runs the follow-up work common to all inputs, in a fixed order. */
   #settle(heartbeat: boolean): void {
     const core = this.#core;
     if (settleElection(core)) becomeLeader(core);

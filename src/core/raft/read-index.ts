@@ -1,6 +1,7 @@
 /**
- * Linearizable reads without a log entry (thesis 6.4): note the commit index, then wait until a quorum has answered an
- * Append that was sent later. Reads share one round of Appends; the next round starts when that one is answered.
+ * Linearizable reads without a log entry (section 6.4 of the Raft thesis). A read records the
+ * commit index, then waits until a quorum has replied to a later Append. Concurrent reads share one
+ * round of Appends, and the next round starts when that one completes.
  */
 import { mutant } from '../lib/mutants.ts';
 import { READS_PENDING_MAX } from './limits.ts';
@@ -19,7 +20,7 @@ export function onReadIndex(core: Core, id: number): void {
   leading.reads.push({ id, index: core.commitIndex, round: leading.round });
 }
 
-/** Answers the reads that a quorum confirmed and asks on behalf of the others. */
+/** Completes the reads that a quorum has confirmed and starts a new round for the rest. */
 export function settleReads(core: Core, leading: Leading): void {
   if (leading.reads.length === 0) return;
   const answered = quorumReached(core.config, (member) =>

@@ -1,4 +1,4 @@
-/** The leader's side of Append: who is sent what, and what the answers say. */
+/** The leader side of replication: sends Appends and processes their replies. */
 import type { LogIndex, MemberId } from '../lib/ids.ts';
 import { mutant } from '../lib/mutants.ts';
 import { isVoter } from './config.ts';
@@ -10,7 +10,10 @@ import type { Entry, RaftMessage } from './types.ts';
 
 type AppendReply = Extract<RaftMessage, { readonly type: 'appendReply' }>;
 
-/** Share of E after which an answer is slow, so that less is sent at a time. */
+/**
+ * A reply that takes longer than this fraction of the election timeout shrinks the in-flight
+ * window.
+ */
 const SLOW_SHARE = 0.25;
 
 interface Batch {
@@ -21,9 +24,9 @@ interface Batch {
 }
 
 /**
- * Sends what the followers lack: entries within their windows, else the commit index if they do not know it yet.
- * Followers that need the same entries get the same array, so that a codec may encode it once.
- * @param force send at least an empty Append (heartbeat).
+ * Sends each follower the entries that fit its window, or else a new commit index. Followers that
+ * need the same entries share one array, so that a codec can encode it once.
+ * @param force Send at least an empty Append as a heartbeat.
  */
 export function replicate(core: Core, leading: Leading, force: boolean): void {
   let shared: Batch | undefined;
@@ -60,9 +63,10 @@ function replicateTo(
 }
 
 /**
- * A member that loses its vote by a final configuration gets that entry only once it is committed. Otherwise it could
- * hold the longest log of all, refuse everybody who needs its vote in the joint phase, and not campaign itself (rule 9):
- * with the leader's own copy lost before its sync, or its process gone, nobody could ever be elected.
+ * Returns the last index that may be sent to a member. A member that a final configuration demotes
+ * receives that entry only after it is committed. Otherwise the member could have the longest log,
+ * refuse every candidate that needs its vote in the joint phase, and be unable to campaign itself
+ * (rule 9). If the leader then crashed or lost its unsynced copy, no member could ever be elected.
  */
 function lastIndexFor(core: Core, { member, leaves }: Progress): LogIndex {
   const { log } = core;
@@ -74,7 +78,7 @@ function lastIndexFor(core: Core, { member, leaves }: Progress): LogIndex {
   return leaves === undefined ? last : Math.min(last, leaves.index);
 }
 
-/** Whether an Append with entries (or, in probe, any first one) may leave now. */
+/** Whether an Append with entries, or the next probe, may be sent now. */
 function hasRoom(core: Core, progress: Progress, limit: LogIndex): boolean {
   if (progress.state === 'probe') return !progress.probeSent;
   return (
@@ -93,7 +97,8 @@ function takeBatch(core: Core, from: LogIndex, limit: LogIndex): Batch {
 
 function sendEmpty(core: Core, leading: Leading, progress: Progress): void {
   let previous = progress.nextIndex - 1;
-  // While a snapshot travels: the lowest place that can be named. It is accepted as soon as the snapshot is in force.
+  // While a snapshot is in transit, use the lowest index whose term is known. The follower accepts
+  // it as soon as the snapshot is installed.
   if (core.log.termAt(previous) === undefined) previous = core.log.firstIndex - 1;
   sendAppend(core, leading, progress, previous, {
     from: previous + 1,
@@ -128,7 +133,7 @@ function sendAppend(
   if (lastIndex === core.log.lastIndex) progress.sentTip(lastIndex, core.now);
 }
 
-/** What some follower that answers has not got yet begins after this entry. */
+/** Returns the index after which some responding follower still needs entries. */
 export function neededBy(core: Core, leading: Leading): LogIndex {
   let needed = core.log.lastIndex;
   for (const { state, snapshotFrom, matchIndex, lastAckedSentAt } of leading.progress.values()) {
@@ -138,7 +143,10 @@ export function neededBy(core: Core, leading: Leading): LogIndex {
   return needed;
 }
 
-/** The follower needs entries that were compacted away. Asked again now and then: the transfer may have died. */
+/**
+ * Requests a snapshot for a follower that needs compacted entries. The request is repeated
+ * periodically in case the transfer failed.
+ */
 function askForSnapshot(core: Core, progress: Progress): void {
   progress.becomeSnapshot(core.now, core.log.snapshot.index);
   core.outbox.note({ type: 'sendSnapshot', to: progress.member });
@@ -151,7 +159,7 @@ export function onAppendReply(
   message: AppendReply,
 ): void {
   const progress = leading.progress.get(from);
-  // A refusal with round 0 only tells the term.
+  // A rejection with round 0 carries no information except its term.
   if (progress === undefined || (!message.ok && message.round === 0)) return;
   noteContact(core, leading, progress, message);
   if (message.ok) accepted(core, progress, message);
@@ -159,9 +167,12 @@ export function onAppendReply(
   if (progress.leaves !== undefined) dropLeft(core, leading);
 }
 
-/** Any answer of this term shows that the follower still followed when that Append reached it. */
+/**
+ * Records contact with a follower. Any reply in this term proves that it still followed this leader
+ * when the Append arrived.
+ */
 function noteContact(core: Core, leading: Leading, progress: Progress, message: AppendReply): void {
-  // Round 0 answers a snapshot, which has no send time.
+  // Round 0 is the reply to a snapshot, which has no send time.
   if (message.round === 0 || message.round > leading.round) return;
   progress.ackedRound = Math.max(progress.ackedRound, message.round);
   const contactAt = mutant(core, 'check-quorum-by-receipt')
@@ -183,10 +194,10 @@ function accepted(core: Core, progress: Progress, message: AppendReply): void {
 }
 
 function rejected(core: Core, progress: Progress, message: AppendReply): void {
-  // Sent before the present state of affairs, so it says nothing about it.
+  // Ignore a stale rejection of an Append that was sent before the current probe.
   if (message.round < progress.probeRound && progress.state === 'probe') return;
   if (progress.state === 'replicate') {
-    // Something of the pipeline was lost: go back to what is certain.
+    // A pipelined Append was lost, so fall back to probing from the last acknowledged index.
     if (message.round > progress.probeRound || progress.probeRound === Infinity)
       progress.becomeProbe(progress.matchIndex + 1);
     return;
@@ -204,8 +215,8 @@ function rejected(core: Core, progress: Progress, message: AppendReply): void {
 }
 
 /**
- * The probe at `matchIndex` was sent after that index had been acked as synced, and is refused all the same: the disk
- * was rolled back or cloned (§5).
+ * Raises an alarm for a follower that rejects a probe at an index that it had already acknowledged
+ * as synced. Its disk must have been rolled back or cloned.
  */
 function wentBack(core: Core, progress: Progress, meet: LogIndex): void {
   const before = progress.matchIndex;

@@ -1,4 +1,7 @@
-/** The state that the concept files work on, and the transitions between roles that all of them share. */
+/**
+ * The mutable state shared by all files of the Raft core, and the role transitions that they have
+ * in common.
+ */
 import { assert } from '../lib/assert.ts';
 import type { LogIndex, MemberId, Term } from '../lib/ids.ts';
 import { mutant, type Mutants } from '../lib/mutants.ts';
@@ -12,16 +15,16 @@ import type { Config, LinkState, RaftInit, RaftMessage, RaftTiming, Role } from 
 
 export interface PendingRead {
   readonly id: number;
-  /** Commit index when the read was asked for. */
+  /** The commit index at the time of the read request. */
   readonly index: LogIndex;
-  /** Rounds after this one were sent after the read was asked for. */
+  /** The latest round at the time of the request. Only replies to later rounds confirm the read. */
   readonly round: number;
 }
 
 export interface Transfer {
   readonly target: MemberId;
   readonly deadline: number;
-  /** TimeoutNow was sent. */
+  /** Whether TimeoutNow has been sent to the target. */
   told: boolean;
 }
 
@@ -30,16 +33,19 @@ export interface Leading {
   readonly since: number;
   readonly noopIndex: LogIndex;
   readonly progress: Map<MemberId, Progress>;
-  /** Rises with every Append of this leadership. */
+  /** A counter that increases with every Append of this term. */
   round: number;
   heartbeatAt: number;
   reads: PendingRead[];
-  /** Value of `round` when Appends were last sent on behalf of reads. */
+  /** The value of `round` when Appends were last sent to confirm reads. */
   readRound: number;
-  /** Send an Append to every voter in this step, whether or not there is anything to say. */
+  /** Whether to send an Append to every voter in this step, even if it is empty. */
   askVoters: boolean;
   transfer: Transfer | undefined;
-  /** When one was given up last: its target may lead by then, elected by those who answered before. */
+  /**
+   * When a transfer last timed out. Its target may have been elected by then, so earlier replies do
+   * not count for the planner lease.
+   */
   transferEndedAt: number;
   uncommittedBytes: number;
 }
@@ -47,11 +53,15 @@ export interface Leading {
 export interface Campaign {
   readonly role: 'preCandidate' | 'candidate';
   readonly ballots: Map<MemberId, boolean>;
-  /** Persist effect that holds the own vote of `ballots`; it counts once that is synced. 0 = counts already. */
+  /**
+   * The sequence number of the persist effect that stores this node's own vote, which counts only
+   * once it is synced. 0 means that it already counts.
+   */
   readonly voteSequence: number;
   /**
-   * preCandidate: its candidacy in the present term, while nobody has won that. Late votes still count, or no election
-   * would ever succeed where an answer takes longer than the retry.
+   * For a preCandidate, its still undecided candidacy in the current term. Late votes continue to
+   * count, because otherwise no election could succeed when replies take longer than the retry
+   * delay.
    */
   readonly candidacy: Campaign | undefined;
 }
@@ -75,17 +85,23 @@ export class Core {
   state: RoleState = FOLLOWER;
   leader: MemberId | '' = '';
   commitIndex: LogIndex;
-  /** When the newest valid word of `leader` came in. */
+  /** When the last valid message from `leader` arrived. */
   leaderContactAt = -Infinity;
-  /** When an election starts unless something happens before; Infinity for members that never campaign. */
+  /**
+   * When the next election starts unless the timer is reset. Infinity for members that never
+   * campaign.
+   */
   electionAt: number;
-  /** The leader's process was found to be gone at that time and none was heard since (rule 8). */
+  /**
+   * When the leader's process was found to be gone, if no leader has been in contact since (rule
+   * 8).
+   */
   lostLeaderAt = -Infinity;
-  /** After `stepDown`: no campaign before. */
+  /** After `stepDown`, this node does not campaign before this time. */
   heldUntil = -Infinity;
-  /** Peers whose connection is not up. */
+  /** The state of each peer whose connection is not up. */
   readonly links = new Map<MemberId, LinkState>();
-  /** PreVotes with `lostLeader` that wait for a redial of the leader. */
+  /** PreVotes with `lostLeader` that are held until the leader has been redialled. */
   readonly heldPreVotes = new Map<MemberId, PreVote>();
 
   constructor(init: RaftInit) {
@@ -99,7 +115,8 @@ export class Core {
     this.term = init.hard.term;
     this.votedFor = init.hard.votedFor;
     this.commitIndex = init.snapshot.index;
-    // A snapshot may have been synced before the term of its newest entry; nothing was promised in that term then.
+    // A snapshot may have been synced before the term of its last entry was. In that case this node
+    // has not voted in that term.
     if (this.log.lastTerm > this.term) this.setHard(this.log.lastTerm, '');
     this.electionAt = this.soleVoter ? this.now : this.now + this.electionTimeout();
   }
@@ -108,26 +125,36 @@ export class Core {
     return this.state.role;
   }
 
-  /** Latest one in the log, committed or not: effective on append. */
+  /**
+   * The latest configuration in the log. It takes effect when it is appended, even if it is not
+   * committed.
+   */
   get config(): Config {
     return this.log.config;
   }
 
-  /** U[E, 2E): the wait of a member that has no leader to count its turn from. */
+  /**
+   * Returns a random delay of one to two election timeouts, for a member that has no leader to
+   * derive its turn from.
+   */
   electionTimeout(): number {
     return this.timing.electionMs * (1 + this.random());
   }
 
   /**
-   * Rule 11: how long a follower waits for the next word of its leader. A leader that no majority has heard for E steps
-   * down at its next heartbeat (rule 4), so waiting longer than that would save no leader.
+   * Returns how long a follower waits for the next message from its leader (rule 11). A leader
+   * without a quorum steps down at the first heartbeat after an election timeout (rule 4), so a
+   * longer wait would not preserve any leader.
    */
   silenceTimeout(): number {
     if (!isVoter(this.config, this.self) || mutant(this, 'no-turns')) return this.electionTimeout();
     return this.timing.electionMs + this.timing.heartbeatMs + this.turnAfter(this.leader);
   }
 
-  /** Rule 11: ms until it is this member's turn to stand. The voter behind `leader` in the configuration is first. */
+  /**
+   * Returns the ms until this member's turn to campaign. The voter after `leader` in the
+   * configuration goes first (rule 11).
+   */
   turnAfter(leader: MemberId | ''): number {
     const voters: readonly string[] = votersOf(this.config);
     const between = voters.indexOf(this.self) - voters.indexOf(leader) - 1;
@@ -136,18 +163,24 @@ export class Core {
     );
   }
 
-  /** Rule 7. */
+  /** Returns the random delay before retrying a failed election (rule 7). */
   retryDelay(): number {
     if (mutant(this, 'full-timeout-retry')) return this.electionTimeout();
     return RETRY_MIN_MS + this.random() * (RETRY_MAX_MS - RETRY_MIN_MS);
   }
 
-  /** Rule 8 holds for one E after the loss; then the ordinary pace is enough. */
+  /**
+   * Whether the fast election path (rule 8) applies. It lasts for one election timeout after the
+   * leader was lost.
+   */
   get lostLeaderFresh(): boolean {
     return this.now - this.lostLeaderAt < this.timing.electionMs;
   }
 
-  /** Whether a live leader is known: this node itself, or one heard within E. */
+  /**
+   * Whether this node is the leader or has received a message from the leader within one election
+   * timeout.
+   */
   hearsLeader(now: number): boolean {
     if (this.state.role === 'leader') return true;
     if (this.leader === '') return false;
@@ -155,20 +188,26 @@ export class Core {
     return now - this.leaderContactAt < this.timing.electionMs;
   }
 
-  /** Nobody else can lead a cell of one, so there is nobody to wait for. */
+  /**
+   * Whether this node is the only voter. It then campaigns immediately, because no other node can
+   * lead.
+   */
   get soleVoter(): boolean {
     const { voters, outgoing } = this.config;
     return voters.length === 1 && outgoing.length === 0 && voters[0] === this.self;
   }
 
-  /** Evicted, and that is committed here. */
+  /** Whether to ignore a member's messages because its eviction is committed on this node. */
   refuses(member: MemberId): boolean {
     return (
       isRemoved(this.log.configAt(this.commitIndex), member) && !mutant(this, 'removed-accepted')
     );
   }
 
-  /** Rule 9: only voters of the own latest configuration campaign. */
+  /**
+   * Whether this node may campaign, which requires being a voter in its own latest configuration
+   * (rule 9).
+   */
   get mayCampaign(): boolean {
     return (
       isVoter(this.config, this.self) ||
@@ -183,7 +222,10 @@ export class Core {
     this.outbox.hard({ term, votedFor });
   }
 
-  /** any → follower, of `leader` if one is known. A leader forgets that it led (rule 5). */
+  /**
+   * Transitions from any role to follower, of `leader` if one is known. A former leader no longer
+   * counts itself as the leader (rule 5).
+   */
   becomeFollower(term: Term, leader: MemberId | ''): void {
     const wasLeader = this.state.role === 'leader';
     if (this.state.role === 'leader') {

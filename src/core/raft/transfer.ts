@@ -1,4 +1,7 @@
-/** Handing leadership over (rule 2): stop appending, send the target all it lacks, and TimeoutNow right behind it. */
+/**
+ * Leadership transfer (rule 2). The leader stops appending, sends the target all missing entries,
+ * and then sends TimeoutNow.
+ */
 import type { MemberId } from '../lib/ids.ts';
 import { mutant } from '../lib/mutants.ts';
 import type { Core, Leading } from './state.ts';
@@ -17,13 +20,17 @@ export function onTransfer(core: Core, target: MemberId): void {
 function whyNot(core: Core, leading: Leading, target: MemberId): string | undefined {
   if (leading.transfer !== undefined) return 'leadership is being transferred';
   if (target === core.self) return 'the target is already the leader';
-  // In a joint phase that is a voter of the new set: somebody who may append the final entry.
+  // During joint consensus the target must be in the new voter set, so that it can append the final
+  // configuration.
   if (!core.config.voters.includes(target) && !mutant(core, 'transfer-to-standby'))
     return `${target} is not a voter`;
   return leading.progress.has(target) ? undefined : `${target} is not a member`;
 }
 
-/** A transfer that did not happen within E is given up; this leader goes on. */
+/**
+ * Abandons a transfer that has not completed within one election timeout. This node remains the
+ * leader.
+ */
 export function expireTransfer(core: Core, leading: Leading): void {
   if (leading.transfer === undefined || core.now < leading.transfer.deadline) return;
   leading.transfer = undefined;
@@ -31,8 +38,9 @@ export function expireTransfer(core: Core, leading: Leading): void {
 }
 
 /**
- * Tells the target as soon as everything is on its way to it, and again with each heartbeat in case that was lost. It
- * campaigns only with the leader's last entry, so nothing is gained by waiting for its word first.
+ * Sends TimeoutNow as soon as all entries have been sent to the target, and again with each
+ * heartbeat in case it was lost. The target only campaigns once it has the leader's last entry, so
+ * there is no need to wait for its acknowledgement.
  */
 export function maybeHandOver(core: Core, leading: Leading, heartbeat: boolean): void {
   const { transfer } = leading;

@@ -1,6 +1,6 @@
 /**
- * The data types of the Raft core: log entries, configurations, messages, inputs and effects.
- * PROTOCOL §1–§3 and §5 say what they mean. All times are monotonic milliseconds of the node that writes them.
+ * Data types of the Raft core: log entries, configurations, messages, inputs and effects. All times
+ * are monotonic milliseconds on the node that records them. See docs/internals/raft.md.
  */
 import type { LogIndex, MemberId, Term } from '../lib/ids.ts';
 import type { Mutants } from '../lib/mutants.ts';
@@ -8,26 +8,29 @@ import type { RaftMutant } from './mutants.ts';
 
 export type EntryKind = 'genesis' | 'noop' | 'config' | 'command';
 
-/** One log entry. `config` is set for `genesis` and `config` entries and is effective as soon as it is appended. */
+/**
+ * A log entry. `config` is set for `genesis` and `config` entries and takes effect as soon as the
+ * entry is appended.
+ */
 export interface Entry {
   readonly index: LogIndex;
   readonly term: Term;
   readonly kind: EntryKind;
   readonly config?: Config;
-  /** Encoded command (kind `command`) or Genesis (kind `genesis`); empty otherwise. */
+  /** The encoded command for the kinds `command` and `genesis`; empty for the others. */
   readonly data: Uint8Array;
 }
 
 /**
- * Who votes, who only stores, who never returns. Joint while `outgoing` is not empty: then votes and commits need a
- * majority of `voters` and a majority of `outgoing`.
+ * The membership of a cell: voters, standbys and evicted members. The configuration is joint while
+ * `outgoing` is not empty. Votes and commits then need a majority of both `voters` and `outgoing`.
  */
 export interface Config {
   readonly voters: readonly MemberId[];
   readonly outgoing: readonly MemberId[];
-  /** Members that receive the log but have no vote. At most 2, plus promotees on their way to become voters. */
+  /** Members that receive the log but do not vote: at most 2, plus those awaiting promotion. */
   readonly standbys: readonly MemberId[];
-  /** Member ids that were evicted and are refused for ever. Only grows. */
+  /** IDs of evicted members, which are rejected permanently. This list only grows. */
   readonly removed: readonly MemberId[];
 }
 
@@ -51,7 +54,7 @@ export type RaftMessage =
       readonly lastTerm: Term;
       readonly lostLeader: boolean;
     }
-  /** `term` is the responder's own term, `requestTerm` echoes the request's. */
+  /** `term` is the responder's own term, and `requestTerm` echoes the term of the request. */
   | {
       readonly type: 'preVoteReply';
       readonly term: Term;
@@ -66,7 +69,10 @@ export type RaftMessage =
       readonly transfer: boolean;
     }
   | { readonly type: 'voteReply'; readonly term: Term; readonly granted: boolean }
-  /** Heartbeat when `entries` is empty. `sentAt` (leader's clock) and `round` (rising per leader) are echoed. */
+  /**
+   * A heartbeat if `entries` is empty. The reply echoes `sentAt` (the leader's clock) and `round`
+   * (a counter per leader).
+   */
   | {
       readonly type: 'append';
       readonly term: Term;
@@ -78,9 +84,10 @@ export type RaftMessage =
       readonly round: number;
     }
   /**
-   * ok: `index` = prevIndex + entries of *that* message (rule 10). Not ok: `index` is the responder's hint where the
-   * logs may still agree and `hintTerm` the term there. An answer to a snapshot, or to an Append of an earlier term,
-   * has `sentAt` and `round` 0.
+   * If `ok`, `index` is prevIndex plus the number of entries in the acknowledged Append (rule 10).
+   * Otherwise `index` is a hint for where the logs may still match, and `hintTerm` is the term at
+   * that index. `sentAt` and `round` are 0 in replies to a snapshot or to an Append of an earlier
+   * term.
    */
   | {
       readonly type: 'appendReply';
@@ -91,7 +98,10 @@ export type RaftMessage =
       readonly sentAt: number;
       readonly round: number;
     }
-  /** Campaign, once your log holds this entry: it may still be on its way to you. */
+  /**
+   * Requests that the recipient campaign immediately if its log has this entry, which may still be
+   * in transit.
+   */
   | {
       readonly type: 'timeoutNow';
       readonly term: Term;
@@ -100,17 +110,27 @@ export type RaftMessage =
     };
 
 export interface RaftTiming {
-  /** Heartbeat interval H. @default 100 */
+  /**
+   * The heartbeat interval.
+   * @default 100
+   */
   readonly heartbeatMs: number;
-  /** E: a leader counts as alive for so long after its last word. Members that know none stand after E to 2E. @default 1000 */
+  /**
+   * The election timeout. A leader counts as alive for this long after its last message. Members
+   * that know no leader campaign after one to two timeouts.
+   * @default 1000
+   */
   readonly electionMs: number;
-  /** Planner lease, counted from the send time of acked appends. @default 900 */
+  /**
+   * Duration of the planner lease, counted from the send time of acknowledged Appends.
+   * @default 900
+   */
   readonly plannerLeaseMs: number;
 }
 
 /**
- * `down`: the last connection closed, its redial is not decided. `gone`: the redial was refused or found a new
- * bootId.
+ * The state of the connection to a peer. `down`: the last connection closed and the redial is
+ * pending. `gone`: the redial was refused or reached a process with a new bootId.
  */
 export type LinkState = 'up' | 'down' | 'gone';
 
@@ -122,9 +142,12 @@ export type RaftInput =
       readonly from: MemberId;
       readonly message: RaftMessage;
     }
-  /** Leader only. Answered by effect `appended` or `refused`. */
+  /** Appends commands on the leader. The result is an `appended` or `refused` effect. */
   | { readonly type: 'propose'; readonly now: number; readonly commands: readonly Uint8Array[] }
-  /** Leader only. The core makes the joint entry itself, and the final one when the joint one is committed. */
+  /**
+   * Starts a membership change on the leader. The core appends the joint entry, and the final entry
+   * once the joint one is committed.
+   */
   | {
       readonly type: 'proposeConfig';
       readonly now: number;
@@ -132,9 +155,11 @@ export type RaftInput =
       readonly standbys: readonly MemberId[];
       readonly removed: readonly MemberId[];
     }
-  /** Everything up to the persist effect `sequence` is synced. */
+  /** Reports that all persist effects up to `sequence` are synced. */
   | { readonly type: 'persisted'; readonly now: number; readonly sequence: number }
-  /** Leader only. Answered by `readReady` or `readFailed`. */
+  /**
+   * Requests a linearizable read on the leader. The result is a `readReady` or `readFailed` effect.
+   */
   | { readonly type: 'readIndex'; readonly now: number; readonly id: number }
   | { readonly type: 'transfer'; readonly now: number; readonly target: MemberId }
   | {
@@ -143,11 +168,13 @@ export type RaftInput =
       readonly peer: MemberId;
       readonly state: LinkState;
     }
-  /** A snapshot at `meta.index` is synced on this disk: the log before it may be dropped. */
+  /**
+   * Reports that a snapshot at `meta.index` is synced to disk, so the log before it may be dropped.
+   */
   | { readonly type: 'compacted'; readonly now: number; readonly meta: SnapshotMeta }
   /**
-   * A whole snapshot arrived from a leader and is verified, not yet in force. Answered by `persist` with `snapshot`,
-   * or dropped.
+   * Reports a complete, verified snapshot from a leader that is not installed yet. The core either
+   * installs it with a `persist` effect or discards it.
    */
   | {
       readonly type: 'snapshotArrived';
@@ -156,9 +183,12 @@ export type RaftInput =
       readonly term: Term;
       readonly meta: SnapshotMeta;
     }
-  /** Step down and do not campaign until `resume`, at most 2E (suspend detected, disk stalled). */
+  /**
+   * Steps down and suspends campaigning until `resume`, for at most two election timeouts. Used
+   * after a system suspend or a disk stall.
+   */
   | { readonly type: 'stepDown'; readonly now: number; readonly reason: string }
-  /** The reason for `stepDown` is over: campaigning is allowed again. */
+  /** Allows campaigning again after `stepDown`. */
   | { readonly type: 'resume'; readonly now: number };
 
 export interface Outgoing {
@@ -168,9 +198,10 @@ export interface Outgoing {
 
 export type RaftEffect =
   /**
-   * Write and sync, in this order: `snapshot` (already stored by the runtime, now in force: the log is reset to it),
-   * `hard`, drop every entry after `truncateAfter`, append `entries`. Then send `messages` and answer with `persisted`.
-   * Sequences rise by one. A persist effect may carry messages only: they wait for all that came before.
+   * Write and sync in this order: install `snapshot` (already stored by the runtime) and reset the
+   * log to it, write `hard`, drop all entries after `truncateAfter`, and append `entries`. Then
+   * send `messages` and report back with `persisted`. Sequence numbers are consecutive. An effect
+   * may contain only messages, which then wait for all earlier writes.
    */
   | {
       readonly type: 'persist';
@@ -181,9 +212,9 @@ export type RaftEffect =
       readonly entries: readonly Entry[];
       readonly messages: readonly Outgoing[];
     }
-  /** Needs no sync before it. */
+  /** Send a message immediately, without waiting for a sync. */
   | { readonly type: 'send'; readonly to: MemberId; readonly message: RaftMessage }
-  /** `commitIndex` moved to `index`; entries are read with `raft.entry(i)`. */
+  /** The commit index advanced to `index`. Read the entries with `raft.entry(i)`. */
   | { readonly type: 'commit'; readonly index: LogIndex }
   | {
       readonly type: 'appended';
@@ -194,9 +225,11 @@ export type RaftEffect =
   | { readonly type: 'refused'; readonly reason: string }
   | { readonly type: 'readReady'; readonly id: number; readonly index: LogIndex }
   | { readonly type: 'readFailed'; readonly id: number }
-  /** The follower needs more than the log still holds: stream the newest snapshot to it. */
+  /** Stream the newest snapshot to a follower that needs entries that were compacted. */
   | { readonly type: 'sendSnapshot'; readonly to: MemberId }
-  /** Find out whether this peer's process is still there; answer with input `link`. */
+  /**
+   * Check whether this peer's process is still running, and report the result with a `link` input.
+   */
   | { readonly type: 'redial'; readonly peer: MemberId }
   | {
       readonly type: 'role';
@@ -204,20 +237,23 @@ export type RaftEffect =
       readonly term: Term;
       readonly leader: MemberId | '';
     }
-  /** This member's disk seems rolled back or cloned (PROTOCOL §5): evict it. */
+  /** This member's disk appears to be rolled back or cloned, so it should be evicted. */
   | { readonly type: 'alarm'; readonly member: MemberId; readonly reason: string };
 
-/** What this member holds in memory beside the log itself; each has a bound in `limits.ts` (PROTOCOL S26). */
+/**
+ * Sizes of this member's in-memory structures other than the log. Each has a bound in `limits.ts`
+ * (invariant S26 in docs/internals/invariants.md).
+ */
 export interface RaftLoad {
-  /** Appended by this leader and not committed. */
+  /** Size of the entries that this leader has appended but not committed. */
   readonly uncommittedBytes: number;
-  /** Unanswered Appends of the follower that has most. */
+  /** The largest number of unacknowledged Appends to any one follower. */
   readonly inflightAppends: number;
   readonly inflightBytes: number;
   readonly reads: number;
   readonly heldPreVotes: number;
   readonly brokenLinks: number;
-  /** Entries kept before the snapshot. */
+  /** Number of entries kept from before the snapshot. */
   readonly tailEntries: number;
 }
 
@@ -226,30 +262,33 @@ export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader';
 export interface RaftInit {
   readonly self: MemberId;
   readonly timing: RaftTiming;
-  /** Uniform in [0, 1), deterministic per seed. */
+  /** Returns a uniform random number in [0, 1), deterministic for a given seed. */
   readonly random: () => number;
   readonly now: number;
   readonly hard: HardState;
-  /** Newest snapshot, or index 0, term 0 and an empty config for none. */
+  /** The newest snapshot. If there is none, pass index 0, term 0 and an empty config. */
   readonly snapshot: SnapshotMeta;
-  /** Log after the snapshot, contiguous. */
+  /** The contiguous log entries after the snapshot. */
   readonly entries: readonly Entry[];
-  /** Entries kept before a snapshot for slow followers. @default COMPACTED_TAIL_ENTRIES_MAX */
+  /**
+   * Number of entries to keep from before a snapshot for slow followers.
+   * @default COMPACTED_TAIL_ENTRIES_MAX
+   */
   readonly tailEntriesMax?: number;
-  /** Test-only: rules switched off to prove that the checkers notice (PROTOCOL §9, mutants). */
+  /** Rules that a mutation test has disabled to prove that the checkers detect the violation. */
   readonly mutants?: Mutants<RaftMutant>;
 }
 
-/** Progress of one follower as its leader sees it; read by the autopilot and by `status`. */
+/** The leader's view of one follower's progress, used by the autopilot and by `status`. */
 export interface FollowerProgress {
   readonly member: MemberId;
   readonly matchIndex: LogIndex;
-  /** Leader's time when the newest acked Append was sent; -Infinity when none was. */
+  /** The leader's send time of the newest acknowledged Append, or -Infinity if there is none. */
   readonly lastAckedSentAt: number;
   readonly receivesSnapshot: boolean;
   /**
-   * Leader's time at which it sent the newest Append that ended at its last index and was acked; -Infinity when none
-   * was.
+   * The send time of the newest acknowledged Append that ended at the leader's last index, or
+   * -Infinity if there is none.
    */
   readonly caughtUpAt: number;
 }

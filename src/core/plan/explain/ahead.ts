@@ -1,4 +1,7 @@
-/** Who goes first: ready modules of higher priority that could take the same room. Without the aging of the planner, which rises by what it remembers. */
+/**
+ * Counts the ready modules with a higher priority that compete for the same capacity. Aging is
+ * ignored, because it depends on the in-memory state of the planner.
+ */
 import { admissionProblem } from '../../cell/state/admission.ts';
 import { specOf } from '../../cell/state/accessors.ts';
 import { sessionFits } from '../../cell/state/node-capacity.ts';
@@ -14,7 +17,7 @@ import {
 import type { ModuleSpec, RunSpec } from '../../cell/spec/types.ts';
 import { EXPLAIN_SCAN_MODULES_MAX } from '../limits.ts';
 
-/** 1 to 10, 10 first. */
+/** Returns the effective priority of a module, from 1 to 10 (highest). */
 export function priorityOf(spec: RunSpec, module: ModuleSpec): number {
   const own = modulePolicy(module).priority;
   return own === 0 ? runPolicy(spec).priority : own;
@@ -22,7 +25,10 @@ export function priorityOf(spec: RunSpec, module: ModuleSpec): number {
 
 const ownPriorities = new WeakMap<RunSpec, boolean>();
 
-/** Whether a module differs from its run; looked at once per run: most have none, and then its counts per phase tell all. */
+/**
+ * Whether any module overrides the priority of its run. The result is cached per run. Most runs
+ * have no overrides, and then their per-phase counts are sufficient.
+ */
 export function hasOwnPriorities(spec: RunSpec): boolean {
   let own = ownPriorities.get(spec);
   if (own === undefined)
@@ -33,7 +39,7 @@ export function hasOwnPriorities(spec: RunSpec): boolean {
   return own;
 }
 
-/** Ready modules that nothing else keeps, by requirement and priority. */
+/** Counts the ready modules that are waiting only for capacity, by requirement and priority. */
 export class Competition {
   readonly #counts = new Map<
     string,
@@ -41,7 +47,10 @@ export class Competition {
   >();
   #left = EXPLAIN_SCAN_MODULES_MAX;
 
-  /** Looks at the oldest runs first. @param now wall ms. */
+  /**
+   * Scans the oldest runs first.
+   * @param now Wall-clock time in ms.
+   */
   constructor(state: CellState, now: number) {
     for (const run of state.runs.values()) {
       if (isRunFinal(run.phase) || countOf(run, 'ready') === 0) continue;
@@ -50,7 +59,7 @@ export class Competition {
     }
   }
 
-  /** Not all modules were looked at: there may be more of them. */
+  /** Whether the scan hit its limit, in which case the counts are lower bounds. */
   get isPart(): boolean {
     return this.#left === 0;
   }
@@ -84,7 +93,10 @@ export class Competition {
     return counts.byPriority;
   }
 
-  /** Modules above this priority that the node fits. @param room only those that fit into it. */
+  /**
+   * Counts the modules above `priority` whose requirements this node meets.
+   * @param room If given, only modules that fit into this free capacity are counted.
+   */
   ahead(
     priority: number,
     session: SessionRecord,

@@ -1,7 +1,8 @@
 /**
- * How long a run and its modules will still take: from what modules say of themselves, else from the durations of
- * earlier runs. For a run the longest of its paths and its work spread over all slots, as if it had them for itself: no
- * promise, and never too long for that reason alone.
+ * Estimates the remaining time of a run and its modules, from reported progress or else from the
+ * durations of earlier runs. The estimate for a run is the larger of its critical path and its
+ * total work divided by all slots. It assumes that the run has the cluster to itself, so it is
+ * optimistic.
  */
 import {
   isFinal,
@@ -13,10 +14,16 @@ import type { Fence } from '../../lib/ids.ts';
 import { drained } from '../../lib/slice.ts';
 import { expectedDurationsOf, knownDurationMs, remainingPaths } from '../durations.ts';
 
-/** How far an execution says it is; undefined = it says nothing, null = it does not know. */
+/**
+ * Returns the progress that an execution reported: undefined if it reported nothing, null if it
+ * reported no fraction.
+ */
 export type FractionOf = (fence: Fence) => number | null | undefined;
 
-/** @returns null when nothing is known of it. */
+/**
+ * Estimates the remaining time of a running module in ms, or returns null if there is no basis for
+ * an estimate.
+ */
 export function moduleEtaMs(
   state: CellState,
   module: ModuleRecord,
@@ -24,15 +31,18 @@ export function moduleEtaMs(
   fraction: number | null | undefined,
 ): number | null {
   const elapsed = Math.max(0, now - module.startedAt);
-  // All is done, and it goes on: nobody knows why.
+  // The module reported 100 % but is still running, so the remaining time is unknown.
   if (fraction === 1) return null;
   if (typeof fraction === 'number' && fraction > 0) return (elapsed / fraction) * (1 - fraction);
   const expected = knownDurationMs(state, module);
-  // Longer than expected already: nobody knows how much longer.
+  // A module that has exceeded its expected duration has no meaningful estimate.
   return expected === undefined || elapsed > expected ? null : expected - elapsed;
 }
 
-/** @returns null when nothing is known of any of its modules. */
+/**
+ * Estimates the remaining time of a run in ms, or returns null if no unfinished module has a known
+ * duration or progress.
+ */
 export function runEtaMs(
   state: CellState,
   run: RunRecord,
@@ -53,7 +63,8 @@ export function runEtaMs(
   let workMs = 0;
   for (const module of run.modules) {
     const { template, item, phase } = module;
-    // Its items come after it: the longest of them stands in the way, all of them are work.
+    // The items of a `foreach` come after their module in the list. The longest item counts for the
+    // critical path, and all items count as work.
     const own =
       isFinal(phase) || phase === 'expanded'
         ? 0

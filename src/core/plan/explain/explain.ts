@@ -1,6 +1,7 @@
 /**
- * Why a module is not running, in words that name what would help: what keeps it whatever the node, and what each node
- * could do for it. Pure: whoever asks says what time it is and what is known of the sessions beyond the log.
+ * Explains why a module is not running: what blocks it regardless of the node, and why each node
+ * can or cannot take it. This code is pure. The caller supplies the time and any session state that
+ * is not in the log.
  */
 import { moduleName, openNeeds, specOf } from '../../cell/state/accessors.ts';
 import { isFault } from '../../cell/state/conditions.ts';
@@ -48,48 +49,65 @@ import { triedNodes } from '../tried.ts';
 export type { Reason, ReasonCode } from './reason-code.ts';
 
 export interface Explanation {
-  /** The reasons in one line. */
+  /** All reasons joined into one line. */
   readonly summary: string;
-  /** All that holds now; what would have to change first comes first. */
+  /** All reasons that currently apply, starting with the one that must be resolved first. */
   readonly reasons: readonly Reason[];
-  /** Every node that has a session, by name; only those that execute it, of a module that is claimed; none of one that has ended. */
+  /**
+   * A verdict for every node that has a session, sorted by name. A claimed module lists only the
+   * nodes that run it, and a finished module lists none.
+   */
   readonly nodes: readonly NodeAnswer[];
-  /** Where it goes, or was sent, with what that costs; null where nobody leads, for what waits for others or has ended, and when its leader does not know any more. */
+  /**
+   * The node chosen for the module, with cost estimates. Null if there is no leader, if the module
+   * is waiting for dependencies or has finished, or if the leader no longer has the record.
+   */
   readonly placement: PlacementShown | null;
 }
 
-/** Ready modules of a run that are kept by the same. */
+/** Ready modules of a run that are blocked for the same reasons. */
 export interface ExplainedGroup extends Explanation {
-  /** In file order, at most EXPLAIN_GROUP_NAMES_MAX. */
+  /** Module names in file order, at most EXPLAIN_GROUP_NAMES_MAX. */
   readonly modules: readonly string[];
-  /** The same as people call them, where that differs. */
+  /** Display titles of `modules`, present only if they differ from the names. */
   readonly titles?: readonly string[];
   readonly count: number;
 }
 
 export interface ExplainInit {
-  /** Wall ms. @default that of the newest entry */
+  /**
+   * Wall-clock time in ms.
+   * @default the time of the newest log entry
+   */
   readonly now?: number;
-  /** As the leader knows the sessions; undefined when only the log is at hand. */
+  /** The leader's view of the sessions, or undefined if only the log is available. */
   readonly outlook?: readonly NodeOutlook[] | undefined;
-  /** The planner of whoever leads; undefined when only the log is at hand. */
+  /** The placement decisions of the leader's planner, or undefined if only the log is available. */
   readonly placements?: PlacementSource | undefined;
-  /** What an execution said last of how far it is. @default nothing was heard */
+  /**
+   * Returns the latest progress report of an execution.
+   * @default no reports
+   */
   readonly progress?: (fence: Fence) => { readonly message: string } | undefined;
-  /** All that was said of a module whose run has ended, and keeps a summary only. @default it is not known */
+  /**
+   * Returns the full specification of a module whose run has finished and keeps only a summary.
+   * @default not available
+   */
   readonly keptSpec?: (module: ModuleRecord) => ModuleSpec | undefined;
 }
 
-/** Steps (`Slice`) to find out with which others a module is kept by the same. */
+/** Cost, in `Slice` steps, of assigning one module to its group. */
 const GROUPED_STEPS = 50;
 
 interface NodesView {
   readonly stands: readonly NodeStand[];
-  /** Why none of them takes it, if nothing else keeps it. */
+  /** Why no node can take the module, assuming that nothing else blocks it. */
   readonly placement: Reason | undefined;
 }
 
-/** Explains many modules of one state at one moment; what they share is looked at once. */
+/**
+ * Explains modules of one state at one point in time. Results that modules share are computed once.
+ */
 export class Explainer {
   readonly #state: CellState;
   readonly #now: number;
@@ -122,12 +140,15 @@ export class Explainer {
     };
   }
 
-  /** The reasons in one line, without looking at each node again for each module. */
+  /**
+   * Returns the reasons as one line. This is cheaper than `module`, because it skips the per-node
+   * verdicts.
+   */
   summary(module: ModuleRecord): string {
     return inOneLine(this.#reasons(module));
   }
 
-  /** It is cancelled, and still executed. */
+  /** Whether the module was cancelled but is still running. */
   isStopping(module: ModuleRecord): boolean {
     return isStopping(this.#state, module, this.#outlook);
   }
@@ -144,9 +165,9 @@ export class Explainer {
     const { placement } = this.#view(module);
     const files = [...fileReasons(this.#state, module), ...memoryReason(module)];
     const isHeld = kept.length > 0 || files.some(({ code }) => code === 'inputs');
-    // A node that is only full now says nothing about a module that could not use it anyway.
+    // Do not report full nodes for a module that is blocked anyway and could not use the capacity.
     if (placement !== undefined && (!isHeld || placement.code !== 'full')) kept.push(placement);
-    // Few modules have ever waited so, and of all others the figures need not be worked out.
+    // Few modules ever wait for a better node, so the placement is computed only for those.
     if (!isHeld && kept.length === 0 && this.#placements?.hasWaited(module) === true)
       kept.push(...holderReason(this.#placements.of(module)!));
     if (!isHeld && kept.length === 0)
@@ -184,7 +205,10 @@ export class Explainer {
     });
   }
 
-  /** The ready modules of a run, together where the same keeps them; at most EXPLAIN_GROUPS_MAX groups, largest first. */
+  /**
+   * Groups the ready modules of a run by what blocks them. Returns at most EXPLAIN_GROUPS_MAX
+   * groups, largest first.
+   */
   *run(run: RunRecord, slice: Slice): Generator<undefined, ExplainedGroup[]> {
     if (isRunFinal(run.phase) || countOf(run, 'ready') === 0) return [];
     const groups = new Map<string, ModuleRecord[]>();
@@ -200,7 +224,7 @@ export class Explainer {
       if (group === undefined) groups.set(key, [module]);
       else group.push(module);
     }
-    // Some may have been claimed while the others were looked at.
+    // Modules may have been claimed between slices, so filter them again.
     const largest = Array.from(groups.values(), (modules) =>
       modules.filter(({ phase }) => phase === 'ready'),
     )
@@ -215,7 +239,10 @@ export class Explainer {
     }));
   }
 
-  /** The nodes as all modules of one priority and requirement see them. */
+  /**
+   * Returns the node verdicts, which are shared by all modules with the same priority and
+   * requirement.
+   */
   #view(module: ModuleRecord): NodesView {
     const { requirement, run } = module;
     const priority = priorityOf(run.spec, specOf(module));
@@ -284,12 +311,15 @@ export class Explainer {
   }
 }
 
-/** A cache is looked for, and fetched, as the last of the inputs. */
+/** Describes the fetch phase, which includes looking up and fetching caches after the inputs. */
 function fetchedText({ caches }: ModuleSpec): string {
   return caches === undefined ? 'fetching inputs' : 'fetching inputs and caches';
 }
 
-/** Beside the code: `retry` goes by exit codes, too. */
+/**
+ * Returns the failure message to show next to the error code. It matters because `retry` can also
+ * match on exit codes.
+ */
 function failureText({ outcome, note }: ModuleRecord): string {
   const message = outcome?.error?.message ?? '';
   return failedService(outcome) || (note.includes(message) ? '' : message);
@@ -299,7 +329,7 @@ function inOneLine(reasons: readonly Reason[]): string {
   return reasons.map(({ text }) => text).join('; ');
 }
 
-/** Modules with one key are kept by the same. */
+/** Returns a key that is equal for modules that are blocked for the same reasons. */
 function groupKey(module: ModuleRecord, now: number): string {
   const { run, requirement, notBefore, failures } = module;
   const limits = limitsOf(module);
@@ -308,7 +338,10 @@ function groupKey(module: ModuleRecord, now: number): string {
   return `${priorityOf(run.spec, specOf(module))} ${retry} ${requirement.key}\n${keys}`;
 }
 
-/** @returns one line without a full stop; '' for a module that does not exist. */
+/**
+ * Explains one module in a single line without a full stop. Returns '' if the module does not
+ * exist.
+ */
 export function explain(
   state: CellState,
   run: RunNumber,
@@ -326,7 +359,10 @@ function failedText(module: ModuleRecord, node: NodeId): string {
     : `; the module failed or was lost there${times === 1 ? '' : ` ${times} times`}`;
 }
 
-/** What would have to come to the node before the module can begin, where that decides. */
+/**
+ * Describes how much input data the node would have to fetch, or returns '' if the inputs are too
+ * small to matter.
+ */
 function fetchText(places: InputPlaces | undefined, node: NodeId): string {
   if (places === undefined || places.totalBytes < FETCHED_BYTES_MIN) return '';
   const bytes = missingBytes(places, node);

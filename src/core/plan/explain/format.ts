@@ -1,10 +1,10 @@
-/** The words of explanations: lists, spans of time, sizes, who is where. */
+/** Formatting helpers for explanations: lists, durations, and the names of nodes and modules. */
 import { moduleTitle } from '../../cell/state/item-names.ts';
 import type { CellState, ModuleRecord } from '../../cell/state/state.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import { NAMES_SHOWN_MAX } from '../limits.ts';
 
-/** `a`, `a and b`, `a, b, c, d and 12 more`. */
+/** Formats a list of names as `a`, `a and b` or `a, b, c, d and 12 more`. */
 export function listed(names: readonly string[]): string {
   if (names.length > NAMES_SHOWN_MAX)
     return `${names.slice(0, NAMES_SHOWN_MAX).join(', ')} and ${names.length - NAMES_SHOWN_MAX} more`;
@@ -13,7 +13,7 @@ export function listed(names: readonly string[]): string {
     : `${names.slice(0, -1).join(', ')} and ${names.at(-1)!}`;
 }
 
-/** `14 s`, `3 min`, `2 h`, `5 d`: whole units, rounded down. */
+/** Formats a duration in whole units, rounded down: `14 s`, `3 min`, `2 h`, `5 d`. */
 export function span(ms: number): string {
   const seconds = Math.max(0, Math.floor(ms / 1_000));
   if (seconds < 120) return `${seconds} s`;
@@ -31,12 +31,15 @@ export function nodeName(state: CellState, node: NodeId | ''): string {
   return node === '' ? 'a node' : (state.nodeNames.get(node) ?? node.slice(-8));
 }
 
-/** `ab3d/encode`, `ab3d/test (linux, 22)`. */
+/** Formats a module with its short run ID: `ab3d/encode`, `ab3d/test (linux, 22)`. */
 export function moduleLabel(module: ModuleRecord): string {
   return `${module.run.shortId}/${moduleTitle(module)}`;
 }
 
-/** `on node-b for 3 min`, of a module that is claimed, or of its hedge. */
+/**
+ * Formats where and for how long a claimed module or its hedge has been running: `on node-b for 3
+ * min`.
+ */
 export function onNode(
   state: CellState,
   { nodeId, startedAt }: Pick<ModuleRecord, 'nodeId' | 'startedAt'>,
@@ -45,7 +48,7 @@ export function onNode(
   return `on ${nodeName(state, nodeId)} for ${span(now - startedAt)}`;
 }
 
-/** `2nd`, `3rd`. */
+/** Formats an ordinal number: `2nd`, `3rd`. */
 export function ordinal(number: number): string {
   const last = number % 100 >= 11 && number % 100 <= 13 ? 0 : number % 10;
   return `${number}${last === 1 ? 'st' : last === 2 ? 'nd' : last === 3 ? 'rd' : 'th'}`;

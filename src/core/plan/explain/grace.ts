@@ -1,4 +1,4 @@
-/** Executions that were told to stop, and have their `grace` to do so. */
+/** Describes executions that were signalled to stop and are within their `grace` period. */
 import { specOf } from '../../cell/state/accessors.ts';
 import { graceMsOf } from '../../cell/spec/policy.ts';
 import type { CellState, ModuleRecord } from '../../cell/state/state.ts';
@@ -9,8 +9,8 @@ import { nodeName, span } from './format.ts';
 import { kindOf } from '../../../records/actions.ts';
 
 /**
- * Of a module that is claimed. Its node stops it without a word to anybody, so only the clock tells.
- * @returns '' while it has time left.
+ * Describes a claimed module that has exceeded its timeout, or returns '' if it has time left. The
+ * node stops the module without reporting that, so this is inferred from the clock.
  */
 export function overdueText(module: ModuleRecord, now: number): string {
   const spec = specOf(module);
@@ -20,7 +20,10 @@ export function overdueText(module: ModuleRecord, now: number): string {
     : `exceeded its timeout of ${span(spec.timeoutMs)} and was signalled to stop ${span(overMs)} ago${killText(spec, overMs)}`;
 }
 
-/** It is cancelled, and its node still has it. Without a leader that is known of those that hold a limit or a group. */
+/**
+ * Whether the module was cancelled but is still running on its node. Without a leader, this is
+ * known only for modules that hold a limit or a concurrency group.
+ */
 export function isStopping(
   state: CellState,
   { phase, nodeId, fence }: ModuleRecord,
@@ -31,7 +34,10 @@ export function isStopping(
   return state.ending.has(fence) || known?.running?.some((one) => one.fence === fence) === true;
 }
 
-/** @param spec undefined when it is not kept. */
+/**
+ * Describes a cancelled module that is still running.
+ * @param spec Undefined if the specification was not retained.
+ */
 export function stoppingText(
   state: CellState,
   { nodeId, finishedAt }: ModuleRecord,
@@ -45,7 +51,7 @@ export function stoppingText(
 }
 
 function killText(spec: ModuleSpec, agoMs: number): string {
-  // A function in the process of a node cannot be killed.
+  // A function that runs inside the node's process cannot be killed.
   if (!kindOf(spec.action).killable) return '';
   const graceMs = graceMsOf(spec);
   const grace = `its \`grace\` period of ${span(graceMs)}`;

@@ -1,4 +1,4 @@
-/** The loss of a node, in sentences. */
+/** Describes the impact of a node failure in sentences. */
 import { majorityOf } from '../../raft/quorum.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import { sizeText } from '../../lib/size-text.ts';
@@ -11,17 +11,20 @@ interface Voter {
   readonly alive: boolean;
 }
 
-/** Who leads afterwards, and how safe the queue is then. */
+/** The effect of a node failure on leadership and fault tolerance. */
 export interface LeadLoss {
-  /** The node leads now. */
+  /** Whether the node is the current leader. */
   readonly leads: boolean;
-  /** Voters that are left; empty when they are no majority any more. */
+  /** Names of the remaining live voters, or empty if they would not form a quorum. */
   readonly successors: readonly string[];
-  /** Further losses that the rest can take, before others have taken the place of the node. */
+  /** How many further failures the remaining voters tolerate until the node is replaced. */
   readonly lossesTolerated: number;
 }
 
-/** @param voters all of them, also those that are gone. */
+/**
+ * Computes the effect on leadership if `node` fails.
+ * @param voters All voters, including offline ones.
+ */
 export function leadLoss(voters: readonly Voter[], node: NodeId, leader: NodeId | ''): LeadLoss {
   const left = voters
     .filter(({ nodeId, alive }) => alive && nodeId !== node)
@@ -35,8 +38,8 @@ export function leadLoss(voters: readonly Voter[], node: NodeId, leader: NodeId 
 }
 
 /**
- * The worst comes first within what matters now.
- * @param second the other one of two machines, which goes on alone; '' = there is none.
+ * Returns one sentence per consequence of losing `node`, starting with the effect on leadership.
+ * @param second The standby that would take over in a two-node cluster, or '' if there is none.
  */
 export function lossText(node: string, lead: LeadLoss, work: WorkLoss, second = ''): string[] {
   const { restarted, effectful, remade, failing, gone, stranded } = work;

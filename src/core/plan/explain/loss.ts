@@ -1,6 +1,7 @@
 /**
- * What the loss of a node would do to the work of a cell, as the log knows it: what begins again, what waits, what has to be
- * made once more since only that node has its files, and what nobody else could execute.
+ * Computes from the log how the failure of a node would affect the work of a cell: which modules
+ * restart or wait, which must run again because only that node has their artifacts, and which
+ * cannot run anywhere else.
  */
 import { liveFences, specOf } from '../../cell/state/accessors.ts';
 import { areFilesMissed, presentHolders, takenFiles } from '../../cell/state/copies.ts';
@@ -19,30 +20,41 @@ import type { Slice } from '../../lib/slice.ts';
 import { moduleLabel } from './format.ts';
 import { NAMES_SHOWN_MAX } from '../limits.ts';
 
-/** Some modules: how many there are, and the first of them as `ab3d/encode`. */
+/** A set of modules: their count, and labels such as `ab3d/encode` for the first few. */
 export interface Affected {
   readonly count: number;
   readonly modules: readonly string[];
-  /** Of their files. */
+  /** Total size of the artifacts of these modules. */
   readonly bytes: number;
 }
 
 export interface WorkLoss {
-  /** Executed there: they begin again on other nodes. */
+  /** Modules running on the node, which would restart on other nodes. */
   readonly restarted: Affected;
-  /** The same, but nobody else begins before it is certain that they have stopped there. */
+  /**
+   * Effectful modules running on the node. They restart only after they are known to have stopped
+   * there.
+   */
   readonly effectful: Affected;
-  /** Done, and done once more, since their files are nowhere else and still needed. */
+  /**
+   * Finished modules that would run again because their artifacts are still needed and have no
+   * other copy.
+   */
   readonly remade: Affected;
-  /** Done and effectful, with files that are nowhere else and still needed: their runs fail. */
+  /**
+   * Finished effectful modules whose artifacts are still needed and have no other copy. Their runs
+   * would fail.
+   */
   readonly failing: Affected;
-  /** Of finished runs: their files are nowhere else. */
+  /** Modules of finished runs whose artifacts have no other copy. */
   readonly gone: Affected;
-  /** Not done, and only this node has what they require: they wait for it. */
+  /**
+   * Unfinished modules whose requirements only this node meets. They would wait for it to return.
+   */
   readonly stranded: Affected;
 }
 
-/** Steps (`Slice`) for a module of which it is asked who takes its files. */
+/** Cost, in `Slice` steps, of finding the consumers of one module's artifacts. */
 const FILE_STEPS = 10;
 
 class Tally implements Affected {
@@ -61,7 +73,10 @@ function bytesOf({ outcome }: ModuleRecord): number {
   return Object.values(outcome?.files ?? {}).reduce((sum, { size }) => sum + size, 0);
 }
 
-/** Each module is looked at once or twice, and each need once. */
+/**
+ * Computes the impact of losing `node`. Each module is visited at most twice and each dependency
+ * once.
+ */
 export function* workLoss(
   state: CellState,
   node: NodeId,
@@ -79,7 +94,7 @@ export function* workLoss(
   const session = state.sessions.get(state.sessionOfNode.get(node) ?? 0);
   const isStranded = onlyFor(state, node);
   for (const module of session?.claims.values() ?? []) {
-    // A second copy of it goes on elsewhere.
+    // A hedged module continues on the other node.
     if (liveFences(module).length > 1) continue;
     if (!isStranded(module.requirement))
       (specOf(module).effectful ? loss.effectful : loss.restarted).add(module);
@@ -110,7 +125,7 @@ function isOnlyOn(state: CellState, module: ModuleRecord, node: NodeId): boolean
   return holders.length === 1 && holders[0] === node;
 }
 
-/** Whether this node could take what no other could. */
+/** Returns a predicate for requirements that only this node meets. */
 function onlyFor(state: CellState, node: NodeId): (requirement: Requirement) => boolean {
   const known = new Map<string, boolean>();
   const sessions = [...state.sessions.values()];
@@ -125,7 +140,10 @@ function onlyFor(state: CellState, node: NodeId): (requirement: Requirement) => 
   };
 }
 
-/** Whoever runs again takes its inputs again: so what made those may have to run again as well. */
+/**
+ * Returns the modules in `lost` that would have to run again. This is transitive: a module that
+ * runs again needs its inputs again, so their producers may have to run again too.
+ */
 function* remade(
   run: RunRecord,
   lost: readonly ModuleRecord[],
@@ -134,7 +152,7 @@ function* remade(
 ): Generator<undefined, ReadonlySet<ModuleRecord>> {
   const isLost = new Set(lost);
   const again = new Set<ModuleRecord>();
-  /** By module of the pipeline: all items of one have the same takers. */
+  /** Cached per pipeline module, because all items of a `foreach` have the same consumers. */
   const missed = new Map<number, boolean>();
   for (const module of lost) {
     let isMissed = missed.get(module.template);

@@ -1,4 +1,6 @@
-/** What each node could do for a module now, and what all of them together mean for it. */
+/**
+ * Determines whether each node could take a module now, and summarises the verdicts as one reason.
+ */
 import { lacking, MILLI, totalMilliCpu, type Requirement } from '../../cell/spec/matching.ts';
 import { moduleAt, type CellState, type SessionRecord } from '../../cell/state/state.ts';
 import type { RunningClaim } from '../../cell/spec/types.ts';
@@ -8,25 +10,43 @@ import type { Reason } from './reason-code.ts';
 import type { Competition } from './ahead.ts';
 import { counted, listed, span } from './format.ts';
 
-/** A session as whoever leads knows it, beyond the log. */
+/** Session state that only the leader has, because it is not in the log. */
 export interface NodeOutlook {
   readonly session: SessionId;
-  /** Cpu slots that the node offers now; 0 while it stops. */
+  /** CPU slots that the node currently offers; 0 while it is stopping. */
   readonly slots: number;
-  /** ms since something was heard of a node that cannot be given work; 0 for one that answers. */
+  /** Time in ms since an unresponsive node was last seen; 0 if the node is responding. */
   readonly silentMs: number;
-  /** Claims there whose inputs are still being fetched, and that succeeded and wait for copies of their files. @default none */
+  /**
+   * Claims on the node that are still fetching their inputs. `awaitingCopies` holds those that
+   * succeeded and are waiting for their artifacts to be replicated.
+   * @default none
+   */
   readonly fetching?: ReadonlySet<Fence>;
   readonly awaitingCopies?: ReadonlySet<Fence>;
-  /** Claims there whose inputs took a while, with the ms since they were there. @default none */
+  /**
+   * For claims whose inputs took a noticeable time to fetch, the time in ms since the fetch
+   * completed.
+   * @default none
+   */
   readonly fetchedAgoMs?: ReadonlyMap<Fence, number>;
-  /** All that the node had at its last keepalive, also what was told to stop. @default none */
+  /**
+   * All executions that the node reported in its last keepalive, including those signalled to stop.
+   * @default none
+   */
   readonly running?: readonly RunningClaim[];
 }
 
 /**
- * `executes` it; `unfit`: lacks something for good; `drained`; `silent`: does not answer; `closed`: offers no slots now;
- * `full`; `behind`: has room, but others go first; `room`: could take it.
+ * The status of a node with respect to one module:
+ * - `executes`: is running the module
+ * - `unfit`: can never meet the module's requirements
+ * - `drained`: accepts no new modules
+ * - `silent`: is not responding
+ * - `closed`: offers no slots right now
+ * - `full`: has too little free CPU or memory
+ * - `behind`: has capacity, but modules with a higher priority come first
+ * - `room`: could take the module
  */
 export type NodeVerdict =
   | 'executes'
@@ -39,29 +59,33 @@ export type NodeVerdict =
   | 'room';
 
 export interface NodeAnswer {
-  /** Name. */
+  /** The name of the node. */
   readonly node: string;
   readonly nodeId: NodeId;
   readonly verdict: NodeVerdict;
-  /** In words, to be read after the name and a colon. */
+  /** The verdict as text, shown after the node name and a colon. */
   readonly text: string;
 }
 
-/** One node before a requirement. */
+/** The verdict of one node for one requirement, with the details needed to summarise it. */
 export interface NodeStand extends NodeAnswer {
-  /** Empty for all but `unfit`. */
+  /** The requirements that the node does not meet. Empty unless the verdict is `unfit`. */
   readonly lacks: readonly string[];
-  /** Modules of higher priority for this node; 0 where it cannot take any. */
+  /** Number of higher-priority modules waiting for this node; 0 if the node cannot take any. */
   readonly ahead: number;
 }
 
-/** Where a module stands among the others. */
+/** The priority of a module and the other modules that it competes with. */
 export interface Rank {
   readonly priority: number;
   readonly competition: Competition;
 }
 
-/** @param outlook undefined when only the log is at hand: then all sessions count as answering. */
+/**
+ * Returns the verdict of every node, sorted by name.
+ * @param outlook Undefined if only the log is available, in which case all sessions count as
+ * responding.
+ */
 export function nodeStands(
   state: CellState,
   requirement: Requirement,
@@ -144,13 +168,20 @@ function verdictOf(
   };
 }
 
-/** How many that are cancelled still take cpu on a node. The log has given it back already. */
+/**
+ * Counts the cancelled modules that still use CPU on a node. The log already counts that CPU as
+ * free.
+ */
 function stoppingCount(state: CellState, { running = [] }: Partial<NodeOutlook>): number {
   return running.filter(({ run, module }) => moduleAt(state, run, module)?.phase === 'cancelled')
     .length;
 }
 
-/** Why none of the nodes takes a module that nothing else keeps; undefined when one has room. @param isPart not all that may go first were counted. */
+/**
+ * Explains why no node takes an otherwise unblocked module, or returns undefined if a node has
+ * capacity.
+ * @param isPart Whether the counts of competing modules are only lower bounds.
+ */
 export function placementReason(stands: readonly NodeStand[], isPart: boolean): Reason | undefined {
   if (stands.length === 0) return { code: 'no-nodes', text: 'no node is connected' };
   const fitting = stands.filter(({ verdict }) => verdict !== 'unfit');
@@ -172,7 +203,7 @@ export function placementReason(stands: readonly NodeStand[], isPart: boolean): 
           text: `${who(active, stands)} ${active.length === 1 ? 'offers' : 'offer'} no slots right now`,
         };
   }
-  // The same modules may wait for several nodes.
+  // Use the maximum, not the sum, because the same modules may be waiting for several nodes.
   const ahead = Math.max(...full.map((stand) => stand.ahead));
   const behind =
     ahead > 0 ? `, and ${others(ahead, isPart)} with higher priority will be scheduled first` : '';
@@ -194,7 +225,10 @@ function who(some: readonly NodeStand[], all: readonly NodeStand[]): string {
   return `all ${some.length} matching nodes (${listed(some.map(({ node }) => node))})`;
 }
 
-/** The node that lacks least is the one that is easiest to help. */
+/**
+ * Explains that no node meets the requirements. It names the closest match, which is the easiest
+ * node to fix.
+ */
 function noneFits(stands: readonly NodeStand[]): string {
   const nearest = stands.reduce((best, stand) =>
     stand.lacks.length < best.lacks.length ? stand : best,
@@ -209,7 +243,7 @@ function noneFits(stands: readonly NodeStand[]): string {
   return `${start} (closest match: ${nearest.node} lacks ${listed(nearest.lacks)})`;
 }
 
-/** Without what the node has instead. */
+/** Strips the `(has …)` suffix from the description of an unmet requirement. */
 function wanted(lack: string): string {
   return lack.replace(/ \(has .*\)$/, '');
 }

@@ -1,4 +1,4 @@
-/** Why a module goes where it goes, in words and figures. */
+/** Explains a placement decision with text and cost estimates. */
 import type { ModuleRecord } from '../../cell/state/state.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import { secondsText } from '../../lib/seconds-text.ts';
@@ -8,16 +8,21 @@ import { listed } from './format.ts';
 import { ELSEWHERE_WAIT_MS_MAX, HOLDER_WAIT_MS_MAX } from '../limits.ts';
 import type { NodeEstimate, Placement } from '../placer.ts';
 
-/** What whoever leads knows of it: the planner's own figures. */
+/** Access to the placement decisions of the leader's planner. */
 export interface PlacementSource {
   of(module: ModuleRecord): Placement | undefined;
-  /** Cheaper than to look at its placement. */
+  /**
+   * Whether the module has waited for a better node. This is cheaper than computing its placement.
+   */
   hasWaited(module: ModuleRecord): boolean;
-  /** Names of the nodes that have room, if all of them are avoided since modules fail there, and others fit. */
+  /**
+   * Returns the names of the nodes with free capacity if all of them are avoided because modules
+   * fail there, and other nodes meet the requirements. Otherwise returns an empty list.
+   */
   avoided(module: ModuleRecord): readonly string[];
 }
 
-/** One node: what it would cost to execute the module there. null = nobody knows. */
+/** The estimated cost of running the module on one node. Null means unknown. */
 export interface EstimateShown {
   readonly node: string;
   readonly nodeId: NodeId;
@@ -30,16 +35,19 @@ export interface EstimateShown {
 }
 
 export interface PlacementShown {
-  /** Name of the node where it goes, or went; '' = none fits. */
+  /** Name of the chosen node, or '' if no node meets the requirements. */
   readonly node: string;
   readonly nodeId: NodeId | '';
-  /** One clause without a full stop. */
+  /** The reason for the choice, as one clause without a full stop. */
   readonly why: string;
-  /** It waits for that node, which is full, though others have room. */
+  /**
+   * Whether the module is waiting for the chosen node, which is full, although other nodes have
+   * capacity.
+   */
   readonly waits: boolean;
   readonly waitedMs: number;
   readonly inputBytes: number;
-  /** Smallest sum first. */
+  /** The candidate nodes, sorted by total estimated time. */
   readonly nodes: readonly EstimateShown[];
 }
 
@@ -106,7 +114,10 @@ function why(
   return `the module finishes soonest there: ${secondsText(chosen.sumMs)} in total${against}`;
 }
 
-/** The reason when only nodes have room on which modules fail. */
+/**
+ * Returns the reason for a module that waits because the only nodes with capacity keep failing
+ * modules.
+ */
 export function avoidedReason(names: readonly string[]): Reason[] {
   if (names.length === 0) return [];
   const avoided = names.length === 1 ? 'that node is' : 'those nodes are';
@@ -118,7 +129,10 @@ export function avoidedReason(names: readonly string[]): Reason[] {
   ];
 }
 
-/** The reason when a module only waits for a better node: one with its inputs, or one on which it has not failed. */
+/**
+ * Returns the reason for a module that waits only for a better node: one that has its inputs, or
+ * one where it has not failed.
+ */
 export function holderReason({ waits, hasFailed, nodes, nodeId, waitedMs }: Placement): Reason[] {
   const chosen = nodes.find((one) => one.nodeId === nodeId);
   if (!waits || chosen === undefined || !Number.isFinite(chosen.waitMs)) return [];

@@ -6,15 +6,18 @@ export type ReasonCode =
   | 'retry'
   | 'queue-paused'
   | 'run-paused'
-  /** Another run of its `concurrency` group is under way. */
+  /** Another run in the same `concurrency` group is in progress. */
   | 'group'
   | 'parallel'
   | 'limit'
-  /** The cluster was in two parts, and the other one may execute it, or hold what it needs. */
+  /**
+   * The cluster is or was partitioned, and the other side may be running the module or holding a
+   * limit that it needs.
+   */
   | 'apart'
   | 'again'
   | 'inputs'
-  /** It had too little, and asks for more now. */
+  /** The module ran out of memory and now requests more. */
   | 'memory'
   | 'no-nodes'
   | 'unfit'
@@ -22,19 +25,22 @@ export type ReasonCode =
   | 'silent'
   | 'closed'
   | 'full'
-  /** Others have room; it is done sooner on a node that has its inputs and is full, or it has failed on those others. */
+  /**
+   * Other nodes have capacity, but the module waits for a full node that has its inputs, or it has
+   * failed on those other nodes.
+   */
   | 'holder'
-  /** Nothing keeps it. */
+  /** Nothing blocks the module. */
   | 'soon'
-  /** Said by a node that knows of no leader, never here. */
+  /** There is no leader. The runtime adds this reason; the explainer never does. */
   | 'no-leader'
-  /** Its items are executed. */
+  /** The items of the module's `foreach` are running. */
   | 'items'
   | 'executing'
   | 'ended';
 
 export interface Reason {
   readonly code: ReasonCode;
-  /** One clause without a full stop. */
+  /** The reason as one clause without a full stop. */
   readonly text: string;
 }

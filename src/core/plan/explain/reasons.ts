@@ -1,5 +1,6 @@
 /**
- * What keeps a module whatever the node: its needs, the barrier, a retry, pauses, the limits of its run and its own.
+ * Reasons that block a module regardless of the node: dependencies, the wave barrier, retry
+ * backoff, pauses and concurrency limits.
  */
 import {
   ABROAD_KEY,
@@ -35,7 +36,7 @@ import { failedService } from './services.ts';
 import { counted, listed, nodeName, moduleLabel, onNode, ordinal, span } from './format.ts';
 import { NAMES_SHOWN_MAX } from '../limits.ts';
 
-/** Why a module waits for others. */
+/** Returns the reasons why a module in the `waiting` phase is not ready yet. */
 export function waitingReasons(state: CellState, module: ModuleRecord, now: number): Reason[] {
   return [
     ...needsReason(state, module, now),
@@ -45,7 +46,7 @@ export function waitingReasons(state: CellState, module: ModuleRecord, now: numb
   ];
 }
 
-/** Why a module that is ready may not be claimed. */
+/** Returns the reasons why a ready module cannot be claimed. */
 export function admissionReasons(state: CellState, module: ModuleRecord, now: number): Reason[] {
   return [
     ...retryReason(module, now),
@@ -57,7 +58,7 @@ export function admissionReasons(state: CellState, module: ModuleRecord, now: nu
   ];
 }
 
-/** Those that are executed first, then those that could be. */
+/** Lists the unmet dependencies: running ones first, then ready ones, then the rest. */
 function needsReason(state: CellState, module: ModuleRecord, now: number): Reason[] {
   const { run } = module;
   const open = specOf(module)
@@ -85,7 +86,10 @@ function needsReason(state: CellState, module: ModuleRecord, now: number): Reaso
   return [{ code: 'needs', text: `waiting for ${listed(names)}${then}` }];
 }
 
-/** Files that are lost: its own, which explains what is seen, and those that it takes, for which it waits. */
+/**
+ * Returns the reasons related to lost artifacts: the module's own, which explain why it runs again,
+ * and its inputs, which it has to wait for.
+ */
 export function fileReasons(state: CellState, module: ModuleRecord): Reason[] {
   const { generation, phase } = module;
   const again: Reason[] =
@@ -101,7 +105,7 @@ export function fileReasons(state: CellState, module: ModuleRecord): Reason[] {
   return inputs === '' ? again : [...again, { code: 'inputs', text: inputs }];
 }
 
-/** What it asks for is not what its specification says. */
+/** Explains why the module requests more memory than its specification declares. */
 export function memoryReason({ memoryRaised, outcome }: ModuleRecord): Reason[] {
   if (memoryRaised === 0) return [];
   const before = outcome?.memoryAsked ?? 0;
@@ -114,7 +118,10 @@ export function memoryReason({ memoryRaised, outcome }: ModuleRecord): Reason[] 
   ];
 }
 
-/** Inputs that no node has that is there. Somebody may come back; else what made them runs again. */
+/**
+ * Describes inputs that no online node has. Unless a node that has them returns, their producer
+ * runs again.
+ */
 function inputsText(state: CellState, module: ModuleRecord): string {
   const texts = new Set<string>();
   for (const source of absentSources(state, module)) {
@@ -169,7 +176,10 @@ function retryReason(module: ModuleRecord, now: number): Reason[] {
   ];
 }
 
-/** How the last attempt failed, '' when that is not known; with the exit code where `retry` goes by it. */
+/**
+ * Describes how the last attempt failed, or returns '' if that is unknown. Includes the exit code
+ * if `retry` has an `only` or `never` list.
+ */
 function afterText(module: ModuleRecord): string {
   const { outcome } = module;
   if (outcome?.error == null) return '';
@@ -195,7 +205,7 @@ function paused({ at, reason }: Pause, now: number): string {
   return `has been paused for ${span(now - at)}${reason === '' ? '' : ` (${reason})`}`;
 }
 
-/** Of a run whose turn has not come. */
+/** Returns the reason for a run that is waiting for an earlier run in its concurrency group. */
 export function groupReason(state: CellState, run: RunRecord): Reason[] {
   const ahead = aheadOf(state, run);
   if (ahead === undefined) return [];
@@ -217,7 +227,10 @@ function parallelReason(run: RunRecord): Reason[] {
   ];
 }
 
-/** What the rest of the cluster may be at, which is out of reach or just came back. */
+/**
+ * Returns the reason for a module that is blocked by a partition, because the other side is
+ * unreachable or has only just reconnected.
+ */
 function apartReasons(state: CellState, module: ModuleRecord, now: number): Reason[] {
   const isLeft = yieldProblem(state, module.run) !== '';
   const waits =
@@ -278,8 +291,8 @@ function limitText(
 }
 
 /**
- * `run ab3d/encode on node-c for 14 s`. A claim that was told to stop holds its seat until its node says that it
- * stopped.
+ * Describes the holder of a limit, such as `run ab3d/encode on node-c for 14 s`. A claim that was
+ * signalled to stop keeps its permit until its node confirms that it has stopped.
  */
 export function holderText(state: CellState, seat: Seat, now: number): string {
   const module = moduleAt(state, seat.run, seat.module);

@@ -1,23 +1,26 @@
 /**
- * How safe the queue is, in words: which machines may be lost now, and how to be able to lose more. `status`, the page and the
- * start of a node say what stands here.
+ * Describes the fault tolerance of the cluster: how many nodes can fail now, and how to tolerate
+ * more. `skein status`, the web UI and the startup log all show this text.
  */
 import { sizeText } from '../../lib/size-text.ts';
 import { majorityOf } from '../../raft/quorum.ts';
 import { counted } from './format.ts';
 
 export interface Seats {
-  /** Machines that vote, also those that are gone. */
+  /** Number of voters, including offline ones. */
   readonly voters: number;
-  /** Those of them that answer. */
+  /** Number of voters that are responding. */
   readonly alive: number;
-  /** Machines that answer and keep the log without a vote. */
+  /** Number of responding nodes that store the log but do not vote. */
   readonly standbys: number;
-  /** All that answer. */
+  /** Number of responding nodes of any kind. */
   readonly machines: number;
-  /** The only voter has no standby with everything. Only that one knows; undefined elsewhere. */
+  /**
+   * Whether the sole voter has no standby with a complete copy of the log. Only that voter can
+   * determine this; it is undefined on other nodes.
+   */
   readonly oneCopy: boolean | undefined;
-  /** The node that says it hears a majority. */
+  /** Whether the reporting node can reach a quorum. */
   readonly quorum: boolean;
   /** Retained files that lack a second copy, if the leader has reported them. */
   readonly files?: {
@@ -29,9 +32,9 @@ export interface Seats {
 }
 
 export interface Safety {
-  /** What may be lost now. */
+  /** Describes how many nodes can fail now. */
   readonly losses: string;
-  /** What to do to be able to lose more; '' = nothing. */
+  /** Advice on how to tolerate more failures, or '' if there is none. */
   readonly safer: string;
 }
 
@@ -59,7 +62,7 @@ export function safetyOf(seats: Seats): Safety {
   };
 }
 
-/** Considers the log alone. */
+/** Describes the fault tolerance of the log alone, ignoring artifacts. */
 function queueSafety(seats: Seats): Safety {
   const { voters, alive, quorum } = seats;
   if (!quorum)

@@ -1,4 +1,4 @@
-/** Modules that no node could take, told of a run that is not submitted yet. */
+/** Finds the modules of a run that no node could take, before the run is submitted. */
 import { requiresOf } from '../../cell/spec/foreach-spec.ts';
 import { lacking, requirementOf, type Requirement } from '../../cell/spec/matching.ts';
 import type { Capabilities, ModuleSpec } from '../../cell/spec/types.ts';
@@ -14,13 +14,13 @@ export interface OfferedNode {
 }
 
 export interface Unplaceable {
-  /** Positions. */
+  /** Positions of the modules in the run. */
   readonly modules: readonly number[];
-  /** Why, as it would be explained while they wait. */
+  /** The reason, worded as `explain` would show it while the modules wait. */
   readonly text: string;
 }
 
-/** @returns those with the same reason together, the first `EXPLAIN_GROUPS_MAX` reasons. */
+/** Returns the unplaceable modules grouped by reason, for at most `EXPLAIN_GROUPS_MAX` reasons. */
 export function unplaceable(
   modules: readonly Pick<ModuleSpec, 'requires' | 'action' | 'foreach'>[],
   nodes: readonly OfferedNode[],
@@ -40,7 +40,7 @@ export function unplaceable(
     if (text === undefined) continue;
     const others = found.get(text);
     if (others === undefined && found.size === EXPLAIN_GROUPS_MAX) break;
-    // They may be 100,000: too many for the arguments of one call.
+    // Push in a loop, because 100,000 positions are too many to spread into one call.
     if (others === undefined) found.set(text, [...at]);
     else for (const position of at) others.push(position);
   }

@@ -1,6 +1,6 @@
 /**
- * A run played through before it runs: the reducer and the planner of a leader, on workers that exist only here, in time
- * that passes when nothing is left to do. So what is shown is what a leader would do, by the same code.
+ * Simulates a run in virtual time by driving the real reducer and planner with simulated workers.
+ * The result is what a leader would do, because it comes from the same code.
  */
 import { apply } from '../../cell/cell.ts';
 import { ITEMS_PER_ENTRY_MAX, MEMORY_BYTES_MAX } from '../../cell/spec/limits.ts';
@@ -28,35 +28,50 @@ import { CarriedFiles, type Carried } from './simulated-files.ts';
 import { Planner, type PlannableSession } from '../planner.ts';
 
 export interface Worker {
-  /** Cpu slots. */
+  /** Number of CPU slots. */
   readonly slots: number;
-  /** Bytes. @default more than any module asks for */
+  /**
+   * Memory in bytes.
+   * @default more than any module requests
+   */
   readonly memory?: number;
-  /** How fast it receives files, one after the other. @default files take no time */
+  /**
+   * Download rate. Files are fetched one at a time.
+   * @default transfers take no time
+   */
   readonly bytesPerSecond?: number;
-  /** What the planner is told of that; Infinity = it takes no heed of files. @default bytesPerSecond */
+  /**
+   * The download rate reported to the planner. Infinity makes it ignore data locality.
+   * @default bytesPerSecond
+   */
   readonly measuredBytesPerSecond?: number;
-  /** What else it has. @default whatever a module asks for */
+  /**
+   * The worker's other capabilities.
+   * @default meets the requirements of every module
+   */
   readonly has?: Omit<Capabilities, 'slots' | 'memory'>;
 }
 
-/** What is played of a module. */
+/** The fields of a module that the dry run uses. */
 export type Rehearsed = Pick<ModuleSpec, 'needs' | 'policy'> & {
   readonly requires: Pick<ModuleSpec['requires'], 'cpu' | 'memory'> &
     Partial<ModuleSpec['requires']>;
 };
 
 export interface Rehearsal {
-  /** Per module, ms from the start of the run; NaN for one that never starts. */
+  /** Start time of each module in ms from the start of the run; NaN if it never starts. */
   readonly startsMs: Float64Array;
-  /** Per module, from 0; -1 for one that never starts. */
+  /** The zero-based worker index of each module; -1 if it never starts. */
   readonly workerOf: Int32Array;
-  /** Per module, bytes that its worker had to fetch first, and ms from its start until they were there. */
+  /**
+   * The bytes that each module's worker had to fetch. `moveMs` is the time from the module's start
+   * until they arrived.
+   */
   readonly movedBytes: Float64Array;
   readonly moveMs: Float64Array;
-  /** Until the last module that starts has ended. */
+  /** Time until the last started module has finished. */
   readonly makespanMs: number;
-  /** Modules that no worker can take, though their needs are done. */
+  /** Modules whose dependencies have finished but that no worker can take. */
   readonly unplaced: readonly number[];
 }
 
@@ -68,7 +83,10 @@ interface Execution {
 }
 
 const STARTED_AT = 1;
-/** A declared 0 would mean "unknown" to the planner. This is lost in every sum, so that equal paths stay equal. */
+/**
+ * Replaces a duration of 0, which the planner would treat as unknown. The value vanishes in any
+ * sum, so equal paths stay equal.
+ */
 const SHORTEST_MS = Number.MIN_VALUE;
 const CLAIMS_PER_CALL = 2048;
 const nothing: Worker['has'] & object = {
@@ -145,7 +163,7 @@ class Stage {
     }
   }
 
-  /** @param everywhere all workers have all that modules ask for. */
+  /** @param everywhere Whether to assume that every worker meets every module's requirements. */
   submit(
     modules: readonly Rehearsed[],
     durations: Float64Array,
@@ -175,12 +193,12 @@ class Stage {
     return this.state.runs.get(reply.run)!;
   }
 
-  /** Everything that can be claimed now is claimed. */
+  /** Claims every module that can be claimed at this time. */
   *claims(
     run: RunNumber,
     nowMs: number,
   ): Generator<{ module: number; session: SessionId; fence: Fence }> {
-    // Whoever plans ahead has the time to look at the whole graph first.
+    // A dry run has no latency constraint, so prepare the whole graph first.
     while (this.planner.busy) this.planner.advance();
     for (;;) {
       const now = STARTED_AT + nowMs;
@@ -237,18 +255,25 @@ function played(
     retry: { attempts: 1, backoffMs: 0, factor: 1, jitter: false, capMs: 0 },
     effectful: false,
     durationMs: Math.max(SHORTEST_MS, durationMs),
-    // Nothing takes longer than predicted here.
+    // Disable hedging, because no module takes longer than predicted in a dry run.
     ...(policy === undefined ? {} : { policy: { ...policy, hedgeFactor: 0 } }),
   };
 }
 
 export interface RehearsalOptions {
   readonly policy?: RunPolicy | undefined;
-  /** What modules hand on to each other, and what comes with the run. @default nothing */
+  /**
+   * The files that modules pass to each other or that are submitted with the run.
+   * @default none
+   */
   readonly files?: readonly Carried[] | undefined;
 }
 
-/** @param durations ms per module, as it will take, and as the planner believes. */
+/**
+ * Simulates a run on the given workers.
+ * @param durations The duration of each module in ms, used both as the prediction and as the actual
+ * time.
+ */
 export function rehearse(
   modules: readonly Rehearsed[],
   durations: Float64Array,

@@ -1,13 +1,13 @@
-/** What no schedule can beat, however clever. */
+/** Computes a lower bound on the makespan of any schedule. */
 
 export interface Lengths {
-  /** Per module: longest path of those before it, ms. */
+  /** For each module, the longest path through its dependencies, in ms. */
   readonly headsMs: Float64Array;
-  /** Per module: longest path of those after it, ms. */
+  /** For each module, the longest path through its dependents, in ms. */
   readonly tailsMs: Float64Array;
 }
 
-/** @param order as from `topologicalOrder`. */
+/** @param order The result of `topologicalOrder`. */
 export function pathLengths(
   modules: readonly { readonly needs: readonly number[] }[],
   durations: Float64Array,
@@ -27,11 +27,11 @@ export function pathLengths(
 }
 
 /**
- * The longest of: the critical path; for each instant before which some modules cannot start, that instant plus their
- * work spread over all slots; and the same from the end. The last two see that slots must idle while a graph is still,
- * or already, narrow.
- *
- * @param workMs per module: duration × cpu slots.
+ * Returns the largest of three bounds. The first is the critical path. The second takes each time
+ * before which some modules cannot start, and adds their work spread over all slots. The third does
+ * the same from the end of the run. The last two account for idle slots while the graph is narrow
+ * at its start or end.
+ * @param workMs Duration × CPU slots for each module.
  */
 export function lowerBoundMs(
   { headsMs, tailsMs }: Lengths,

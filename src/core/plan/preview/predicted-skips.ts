@@ -1,13 +1,16 @@
-/** What is known of conditions before a run begins. */
+/** Predicts the outcome of `if` conditions before a run starts. */
 import { countingNeeds, hasConditions, SKIPPED, SUCCESS } from '../../cell/state/conditions.ts';
 import type { ModuleSpec } from '../../cell/spec/types.ts';
 import { planWaves } from './waves.ts';
 
-/** Positions of the modules that are skipped when nothing fails. One whose `if` reads what others leave counts as executed. */
+/**
+ * Returns the positions of the modules that are skipped if nothing fails. A module whose `if` reads
+ * the outputs of other modules is assumed to run.
+ */
 export function skippedAhead(modules: readonly ModuleSpec[]): ReadonlySet<number> {
   const skipped = new Set<number>();
   if (!hasConditions(modules)) return skipped;
-  // A skip is seen from however far behind, also through modules that are executed all the same.
+  // A skip propagates to all transitive dependents, even through modules that run anyway.
   const behindSkip = new Set<number>();
   for (const position of planWaves(modules).flat()) {
     const module = modules[position]!;

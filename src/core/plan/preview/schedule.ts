@@ -1,4 +1,4 @@
-/** A pipeline seen as a whole, before it runs: what `pipeline plan` shows. */
+/** Analyses a whole pipeline before it runs, for `skein pipeline plan`. */
 import { childrenOf, topologicalOrder } from '../../cell/spec/needs.ts';
 import type { ModuleSpec } from '../../cell/spec/types.ts';
 import { expectedDurations, remainingPaths } from '../durations.ts';
@@ -14,24 +14,29 @@ import { planWaves } from './waves.ts';
 
 export interface Outline {
   readonly waves: readonly (readonly number[])[];
-  /** Positions from first to last of a longest path. */
+  /** Positions of the modules on a longest path, from first to last. */
   readonly criticalPath: readonly number[];
   readonly criticalPathMs: number;
-  /** Cpu time in all: duration × cpu slots. */
+  /** Total CPU time: the sum of duration × CPU slots. */
   readonly workMs: number;
-  /** Per module: declared, else the average of the declared ones, else 1 s. */
+  /**
+   * The duration of each module: the declared one, else the average of the declared ones, else 1 s.
+   */
   readonly durationsMs: Float64Array;
   readonly lengths: Lengths;
 }
 
 export interface Schedule extends Outline, Rehearsal {
-  /** No schedule on so many slots can be shorter. */
+  /** No schedule on this number of slots can be shorter than this. */
   readonly lowerBoundMs: number;
 }
 
 export type Scheduled = Rehearsed & Pick<ModuleSpec, 'durationMs'>;
 
-/** What the graph alone tells. @param given ms per module, in place of declared ones. */
+/**
+ * Computes the figures that depend only on the graph, not on workers.
+ * @param given Durations in ms that override the declared ones.
+ */
 export function outline(modules: readonly Scheduled[], given?: Float64Array): Outline {
   const durationsMs = given ?? expectedDurations(modules);
   const order = topologicalOrder(modules);
@@ -48,12 +53,15 @@ export function outline(modules: readonly Scheduled[], given?: Float64Array): Ou
   };
 }
 
-/** So many workers, all the same. */
+/** A number of identical workers. */
 export interface Workers extends Worker {
   readonly workers: number;
 }
 
-/** What a leader would do on workers that are idle and there all the time. @param given ms per module, in place of declared ones. */
+/**
+ * Computes the schedule that a leader would produce on idle workers that never fail.
+ * @param given Durations in ms that override the declared ones.
+ */
 export function planSchedule(
   modules: readonly Scheduled[],
   workers: Workers | readonly Worker[],

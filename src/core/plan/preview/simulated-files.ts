@@ -1,14 +1,17 @@
-/** Files of a rehearsal: names and sizes that nobody ever has, where they are, and when they arrive. */
+/**
+ * Simulated files for a dry run. They have names and sizes but no contents, and the dry run tracks
+ * when each worker has them.
+ */
 import { ENTRIES_PER_RECORD_MAX, FILES_PER_MODULE_MAX } from '../../cell/spec/limits.ts';
 import type { FilesRef, InputSpec, Json, ModuleFiles } from '../../cell/spec/types.ts';
 import type { Cid } from '../../lib/ids.ts';
 
-/** A file that modules take. Those with the same takers may as well be one. */
+/** A file that modules take as input. Files with the same consumers can be modelled as one. */
 export interface Carried {
-  /** The module that leaves it; -1 = it comes with the run. */
+  /** Position of the module that produces the file, or -1 if it is submitted with the run. */
   readonly from: number;
   readonly bytes: number;
-  /** They need `from`. */
+  /** Positions of the modules that consume the file. Each must depend on `from`. */
   readonly takers: readonly number[];
 }
 
@@ -19,18 +22,18 @@ interface Numbered extends Carried {
 export class CarriedFiles {
   readonly #left = new Map<number, Numbered[]>();
   readonly #taken = new Map<number, Numbered[]>();
-  /** For each worker, by file: when it is there. */
+  /** For each worker, the time at which it has each file. */
   readonly #there: readonly Map<number, number>[];
-  /** For each worker: when it has received what it fetches. */
+  /** For each worker, the time at which its pending downloads finish. */
   readonly #idleAt: number[];
   readonly #speeds: readonly number[];
 
-  /** @param speeds bytes a second that each worker receives. */
+  /** @param speeds The download rate of each worker in bytes per second. */
   constructor(files: readonly Carried[], speeds: readonly number[]) {
     this.#speeds = speeds;
     this.#there = speeds.map(() => new Map());
     this.#idleAt = speeds.map(() => 0);
-    // A module has only so many of them; what is left out is small.
+    // The number of files per module is limited, so keep the largest and drop the rest.
     const numbered = files
       .map((file, number): Numbered => ({ ...file, number }))
       .toSorted((a, b) => b.bytes - a.bytes);
@@ -82,7 +85,10 @@ export class CarriedFiles {
     for (const { number } of this.#left.get(module) ?? []) this.#there[worker]!.set(number, nowMs);
   }
 
-  /** What the worker lacks comes after what it receives already. @returns ms until all is there. */
+  /**
+   * Queues the module's missing inputs behind the worker's pending downloads.
+   * @returns the bytes to fetch and the ms until all inputs have arrived.
+   */
   fetch(
     module: number,
     worker: number,

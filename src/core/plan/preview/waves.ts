@@ -1,10 +1,13 @@
-/** Waves are how a plan is shown to people; there is a barrier between them only in runs that ask for one. */
+/**
+ * Groups modules into waves for display. Waves only act as barriers in runs that set `barrier:
+ * wave`.
+ */
 import type { ModuleSpec } from '../../cell/spec/types.ts';
 import { waveOfEach } from '../../cell/state/waves.ts';
 
 /**
- * Wave of a module = 1 + the highest wave of its needs.
- * @returns positions of modules per wave, each in file order.
+ * A module's wave is one more than the highest wave of its dependencies.
+ * @returns the module positions of each wave, in file order.
  */
 export function planWaves(modules: readonly Pick<ModuleSpec, 'needs'>[]): number[][] {
   const of = waveOfEach(modules);
