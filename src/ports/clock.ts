@@ -19,8 +19,8 @@ export interface Clock {
   /** Calls `callback` once, after at least `delayMs`. */
   setTimer(delayMs: number, callback: () => void): Timer;
   /**
-   * Calls `callback` after the current event and before any other event. Used to batch the effects
-   * of one event.
+   * Calls `callback` after the current event and before any other event. Used to batch the work
+   * that one event causes.
    */
   defer(callback: () => void): void;
   /**

@@ -84,7 +84,7 @@ export function fieldSchemas(shape: StructShape, json: z.ZodType): Record<string
 }
 
 /**
- * Schemas of the module fields declared with `word(…)`, for use in request and response schemas.
+ * Schemas of the module fields declared with `passthrough(…)`, for use in request and response schemas.
  */
 export const wordSchemas = Object.fromEntries(
   moduleWords.map(([name, { shape, help }]) => [

@@ -1,7 +1,7 @@
 /**
  * Declares the specification of one module as it is sent, stored in the log and executed.
  * src/pipeline compiles it from the user's pipeline. To add a field, append it to `moduleTemplate`
- * with `added(…)` or `word(…)`.
+ * with `added(…)` or `passthrough(…)`.
  */
 import * as limits from './limits.ts';
 import {
@@ -376,7 +376,7 @@ export type ModuleSpec = ModuleTemplate & {
   readonly needs: readonly number[];
 };
 
-/** The module fields declared with `word(…)`, which are copied unchanged from the pipeline file. */
+/** The module fields declared with `passthrough(…)`, which are copied unchanged from the pipeline file. */
 export type ModuleWords = WordsOf<typeof moduleTemplate.fields>;
 
 export const moduleWords = Object.entries(moduleTemplate.fields).filter(
@@ -401,7 +401,7 @@ export const moduleSummary: StructShape<ModuleSummary> = {
   },
 };
 
-/** Returns only the fields declared with `word(…)` from an object that may have others. */
+/** Returns only the fields declared with `passthrough(…)` from an object that may have others. */
 export function wordsOf(module: ModuleWords): ModuleWords {
   const given = moduleWords.filter(([name]) => module[name] !== undefined);
   return Object.fromEntries(given.map(([name]) => [name, module[name]]));

@@ -271,7 +271,7 @@ export function word<T>(since: number, shape: AnyShape & Typed<T>, help: string)
   return { ...added<T>(since, shape), help };
 }
 
-/** The fields of a record that are declared with `word`. */
+/** The fields of a record that are declared with `passthrough`. */
 export type WordsOf<F> = {
   readonly [K in keyof F as F[K] extends { readonly help: string } ? K : never]?: Exclude<
     Infer<F[K]>,

@@ -1,7 +1,7 @@
 /**
  * Estimates module durations and the remaining path behind each module. The functions are
  * generators so that a leader can process a large graph in slices. Other callers run them to
- * completion with `drained`.
+ * completion with `runToCompletion`.
  */
 import { specOf } from '../cell/state/accessors.ts';
 import { learnedDurationMs } from '../cell/state/duration-history.ts';

@@ -87,7 +87,7 @@ function atOnce(session: SessionRecord, requirement: Requirement): number {
   return Math.floor(Math.min(byCpu, byMemory));
 }
 
-/** Returns the cost of one call to `play` in `Slice` steps. */
+/** Returns the cost of one call to `simulateLanes` in `Slice` steps. */
 export function stepsOfPlay({ modules, childList }: Pick<Lanes, 'modules' | 'childList'>): number {
   return (1 + MODULE_STEPS) * modules.length + childList.length;
 }

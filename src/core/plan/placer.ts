@@ -52,8 +52,8 @@ export interface Placement {
    */
   readonly waits: boolean;
   /**
-   * Whether the module has failed on every node with capacity. It then either waits or goes to one
-   * of those nodes anyway.
+   * Whether the module has failed on every node with capacity. It then either waits or is placed
+   * on such a node anyway.
    */
   readonly hasFailed: boolean;
   /** How long the module has waited for a better node. */

@@ -241,7 +241,7 @@ export class Planner {
     return items;
   }
 
-  /** Number of results passed to `foresee` that are still pending. */
+  /** Number of results passed to `resultsProposed` that are still pending. */
   get foreseenCount(): number {
     return this.foresight.size;
   }
