@@ -90,7 +90,7 @@ test('what cannot be sent is exit 2 and says what is wrong; nothing is submitted
       /^error PARAM_INVALID: parameter `src` names `gone\.txt`, and there is no such file in /,
     ],
     ['src=many', /^error PARAM_INVALID: parameter `src` must be a file, and `many` is a folder/],
-    ['src=blob:hello', /^error BLOB_INVALID: parameter `src`: "hello" is not the name of a blob/],
+    ['src=blob:hello', /^error BLOB_INVALID: parameter `src`: "hello" is not a valid CID/],
   ] as const) {
     const ended = await bed.run(['run', 'p.yaml', '-d', '-p', given]);
     assert.equal(ended.code, 2, ended.stderr);

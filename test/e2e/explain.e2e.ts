@@ -54,13 +54,13 @@ scenario('explain', { size: 3 }, async (cluster, step) => {
       cluster,
       runId,
       'render',
-      /^needs label gpu: no node has it \(nearest: n0 lacks label gpu\)$/,
+      /^requires label gpu, which no node has \(closest match: n0 lacks label gpu\)$/,
     );
     assert.deepEqual(
       nodes.map(({ node, verdict, text }) => [node, verdict, text]),
       ['n0', 'n1', 'n2'].map((name) => [name, 'unfit', 'lacks label gpu']),
     );
-    await explained(cluster, runId, 'publish', /^waits for render \(ready\)$/);
+    await explained(cluster, runId, 'publish', /^waiting for render \(ready\)$/);
     // A node that hears no leader at this very moment says so first; that passes.
     await until(
       'the command line says the same',
@@ -69,7 +69,7 @@ scenario('explain', { size: 3 }, async (cluster, step) => {
         `render (ready): ${summary}\n  n0: lacks label gpu\n  n1: lacks label gpu\n  n2: lacks label gpu\n`,
     );
     await until('the view of the run says so', async () =>
-      /^why render is not running: needs label gpu: no node has it/m.test(
+      /^why render is not running: requires label gpu, which no node has/m.test(
         await said(cluster, 'runs', 'view', runId),
       ),
     );
@@ -84,7 +84,7 @@ scenario('explain', { size: 3 }, async (cluster, step) => {
       cluster,
       runId,
       'render',
-      /^the only node for it, n3, is drained$/,
+      /^the only matching node, n3, is drained$/,
     );
     assert.deepEqual(
       nodes.map(({ node, verdict }) => [node, verdict]),
@@ -156,7 +156,7 @@ scenario('explain', { size: 3 }, async (cluster, step) => {
     cluster.accepted.set(narrow, 'succeeded');
     const run = await cluster.run(narrow, 'executes one', (one) => one.modules.claimed === 1);
     const waits = run.moduleList.find(({ phase }) => phase === 'ready')!.name;
-    await explained(cluster, narrow, waits, /^the run is at its max-parallel of 1$/);
+    await explained(cluster, narrow, waits, /^the run has reached its max-parallel limit of 1$/);
     writeFileSync(at('narrow'), '');
     await cluster.final(narrow);
   });
@@ -213,7 +213,7 @@ scenario('explain', { size: 3 }, async (cluster, step) => {
       cluster,
       runId,
       'slow',
-      new RegExp(`^runs on n\\d for \\d+ s and, as a second copy, on ${copy!.node} for \\d+ s$`),
+      new RegExp(`^running on n\\d for \\d+ s and, as a second copy, on ${copy!.node} for \\d+ s$`),
     );
     assert.deepEqual(
       nodes.map(({ verdict }) => verdict),

@@ -56,7 +56,7 @@ scenario('the pages around a run', { size: 2, skip: noBrowser }, async (cluster,
       const { page, wrong } = await openPage(other, '/queue');
       const waits = page.getByRole('region', { name: 'Who waits for what' });
       await waits.getByText(/mutex nas-writer is held by run/).waitFor();
-      await waits.getByText(/needs label gpu: no node has it/).waitFor();
+      await waits.getByText(/requires label gpu, which no node has/).waitFor();
       await page
         .getByRole('region', { name: 'Who holds which mutex or limit' })
         .getByRole('link', { name: new RegExp(`run ${shortId}/first on n\\d for \\d+ s`) })

@@ -43,7 +43,7 @@ scenario('the page', { size: 3, skip: noBrowser }, async (cluster, step) => {
 
   await step('the first view says that the cluster is well, and what failed', async () => {
     const { page, wrong } = await openPage(node, '/');
-    await page.getByText(/n\d leads · 3 machines · any one may be lost/).waitFor();
+    await page.getByText(/n\d leads · 3 machines · any one node can fail/).waitFor();
     await page.getByRole('link', { name: /album/ }).first().waitFor();
     await assertAccessible(page);
     assert.deepEqual(wrong, []);
@@ -124,7 +124,7 @@ scenario('the page', { size: 3, skip: noBrowser }, async (cluster, step) => {
       return transfer;
     })()`);
       await text.dispatchEvent('drop', { dataTransfer: dropped });
-      await page.getByText(/^! zip.*needs label rocket: no node has it/).waitFor();
+      await page.getByText(/^! zip.*requires label rocket, which no node has/).waitFor();
       await page.getByRole('spinbutton', { name: 'times' }).fill('2');
       // The first connection breaks, and the upload goes on.
       await page.route('**/blobs?upload=*', (route) => route.abort('connectionreset'), {
@@ -160,7 +160,9 @@ scenario('the page', { size: 3, skip: noBrowser }, async (cluster, step) => {
       await page.getByText(/^SKEIN_KEY=… .* --bootstrap /).waitFor();
       const box = page.getByRole('listitem').filter({ hasText: `If ${third.name} died now` });
       await box.getByText(`If ${third.name} died now`).click();
-      await box.getByText('After that no further machine that votes may be lost.').waitFor();
+      await box
+        .getByText('After that, the cluster cannot tolerate another voter failure.')
+        .waitFor();
       await assertAccessible(page);
       await box.getByRole('button', { name: 'Give it no new work' }).click();
       await box.getByText('takes no new work').waitFor();

@@ -57,7 +57,7 @@ scenario('second copies', { size: 1 }, async (cluster, step) => {
     const roomy = await cluster.launch('n1');
     await cluster.ready();
     await until('two copies', async () =>
-      (await roomy.status()).advice.startsWith('either one may be lost'),
+      (await roomy.status()).advice.startsWith('either node can fail'),
     );
     assert.equal(await metric(roomy, 'skein_single_copy_files'), 0);
     await cluster.kill(returned);

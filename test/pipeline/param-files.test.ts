@@ -169,7 +169,7 @@ test('a blob that was put before is named by its CID, with a name of its own if 
   );
   await failure(compile({ all: `blob:${cid}` }), 'BLOB_INVALID');
   const error = await failure(compile({ src: 'blob:nonsense' }), 'BLOB_INVALID');
-  assert.match(error.message, /^parameter `src`: "nonsense" is not the name of a blob/);
+  assert.match(error.message, /^parameter `src`: "nonsense" is not a valid CID/);
 });
 
 const bad: readonly (readonly [string, Json, RegExp, ((folder: string) => void)?])[] = [

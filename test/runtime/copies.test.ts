@@ -253,7 +253,7 @@ test('while files are copied their node executes the next module, and people are
   assert.ok(Number(filesAt) > 0 && Number(beganAt) >= Number(filesAt));
   assert.match(
     explain(state, lab.lastRun.number, index),
-    /^has ended on n\d; its result counts when another node has a copy of its files$/,
+    /^finished on n\d; waiting for its artifacts to be replicated to another node$/,
   );
   lab.heal(one!, other!);
   lab.until('the end', () => lab.lastRun.phase === 'succeeded', 60_000);

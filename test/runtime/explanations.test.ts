@@ -82,7 +82,7 @@ test('a module that outlives its cancelled run tells how much of its grace is le
   cluster.run(10_000);
   assert.match(
     (await within(cluster, api.explain(runId, 'a'))).summary,
-    /^the run was cancelled; was told to stop 1\d s ago, and has not ended on \S+ yet: it is killed in [45]\d s, when its `grace` of 60 s is over$/,
+    /^the run was cancelled; was signalled to stop 1\d s ago and is still running on \S+; it will be killed in [45]\d s, when its `grace` period of 60 s ends$/,
   );
   cluster.run(55_000);
   assert.equal((await within(cluster, api.explain(runId, 'a'))).summary, 'the run was cancelled');
@@ -143,7 +143,9 @@ test('a held mutex and nodes that are full, drained and silent, as every node te
     assert.equal(copy.nodes.length, 5);
     assert.match(
       (await within(cluster, api.explain(runId, 'huge'))).summary,
-      new RegExp(`^needs 1000 cpu slots: no node has it \\(nearest: .* \\(has ${slots}\\)\\)$`),
+      new RegExp(
+        `^requires 1000 cpu slots, which no node has \\(closest match: .* \\(has ${slots}\\)\\)$`,
+      ),
     );
   }
   const groups = (await within(cluster, apis[4]!.explainRun(runId))).groups.map(

@@ -53,10 +53,12 @@ test('runs that wait for another one of their group, and for which', () => {
     assert.equal(view.waitingRunsCount, view.waitingRuns.length);
     return view.waitingRuns.map(({ shortId, waits: text }) => `${shortId} ${text}`);
   };
-  assert.deepEqual(waits(), [`${second!.shortId} waits for run ${first!.shortId} of group deploy`]);
+  assert.deepEqual(waits(), [
+    `${second!.shortId} waiting for run ${first!.shortId} of concurrency group deploy`,
+  ]);
   cell.apply({ type: 'cancel', run: first!.number, reason: '' });
   assert.deepEqual(waits(), [
-    `${second!.shortId} waits for run ${first!.shortId} of group deploy, until it has stopped on node-x`,
+    `${second!.shortId} waiting for run ${first!.shortId} of concurrency group deploy, which is still stopping on node-x`,
   ]);
   cell.result(first!.number, 0, fence, failed('MODULE_CANCELLED'));
   assert.deepEqual(waits(), []);
@@ -158,7 +160,7 @@ test('pauses and limits, with who holds them, also when the run is gone', () => 
         runId: '',
         module: '',
         node: 'node-x',
-        text: 'a run that is gone, on node-x, until it has stopped there',
+        text: 'a removed run that is still stopping on node-x',
       },
     ],
   });

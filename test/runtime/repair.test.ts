@@ -59,14 +59,14 @@ test('files made alone are copied to a node that joins, and no node calls them s
   lab.boot(second);
   const isSafe = (): boolean => {
     if (cids.every((cid) => second.blobs.whole.has(cid))) return true;
-    for (const node of cluster.up()) assert.doesNotMatch(lab.status(node).advice, /may be lost/);
+    for (const node of cluster.up()) assert.doesNotMatch(lab.status(node).advice, /can fail/);
     return false;
   };
   lab.until('the copies', isSafe, 15_000, 5);
   lab.run(4000);
   for (const node of [first, second]) {
     const { advice, replication } = lab.status(node);
-    assert.match(advice, /^either one may be lost/);
+    assert.match(advice, /^either node can fail/);
     assert.deepEqual([replication?.singleCopyFiles, replication?.checking], [0, false]);
   }
   const [run] = lab.replica(first).state.runs.values();

@@ -130,7 +130,7 @@ test('a run that has ended still tells which modules had a condition, and which 
     { module: 0, continueOnError: true },
     { module: 1, if: 'failure()' },
   ]);
-  assert.match(explain(cell.state, number, 0), /; the run does not fail for it/);
+  assert.match(explain(cell.state, number, 0), /; this does not fail the run/);
 });
 
 test('made in pieces, it tells of the moment at which it began, and so does its sequence', () => {

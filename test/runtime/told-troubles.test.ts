@@ -59,10 +59,13 @@ test('a machine that fails what others execute gets little, and all nodes say wh
   const run = await within(cluster, api.run(runId));
   const waiting = run.moduleList.find(({ phase }) => phase === 'ready')!;
   const { summary, nodes } = await within(cluster, api.explain(runId, waiting.name));
-  assert.match(summary, new RegExp(`^waits for another node than ${broken.name}: modules fail`));
+  assert.match(
+    summary,
+    new RegExp(`^waiting for a node other than ${broken.name}: modules keep failing`),
+  );
   assert.match(
     nodes.find(({ nodeId }) => nodeId === broken.id)!.text,
-    /^has room .*; modules fail there that others execute/,
+    /^has capacity .*; modules fail there that others execute/,
   );
   assert.equal((await within(cluster, api.wait(runId))).phase, 'succeeded');
   const executed = [...cluster.ledger.records()].filter(({ node }) => node === broken.id).length;

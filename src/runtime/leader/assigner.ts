@@ -17,7 +17,12 @@ import {
 } from '../../core/cell/state/foreach.ts';
 import { moduleTitle } from '../../core/cell/state/item-names.ts';
 import { HOLDERS_MAX, NEED_FAILURES_MAX } from '../../core/cell/spec/limits.ts';
-import { mayLackNeeds, needEnd, type NeedEnd } from '../../core/cell/state/dependency-results.ts';
+import {
+  LOST_FILES_TEXT,
+  mayLackNeeds,
+  needEnd,
+  type NeedEnd,
+} from '../../core/cell/state/dependency-results.ts';
 import { idempotencyKeyOf } from '../../core/cell/state/idempotency.ts';
 import { inputsHashOf } from '../../core/cell/state/inputs.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../core/cell/state/state.ts';
@@ -248,7 +253,7 @@ function endWithout(run: RunRecord, need: number, lost: ReadonlySet<ModuleRecord
   const end = needEnd(run, need);
   const texts = producersOf(run, need)
     .filter((source) => lost.has(source))
-    .map((source) => `the files of ${moduleTitle(source)} are lost`);
+    .map((source) => LOST_FILES_TEXT.prefix + moduleTitle(source) + LOST_FILES_TEXT.suffix);
   return texts.length === 0
     ? end
     : { ...end, failures: [...end.failures, ...texts].slice(0, NEED_FAILURES_MAX) };

@@ -35,14 +35,14 @@ test('each attempt after such a kill asks for more, up to what the largest node 
   assert.match(cell.module(run, 0).note, /with 2 GiB of memory$/);
   assert.match(
     explain(cell.state, run, 0),
-    /asks for 2 GiB of memory, since it was killed with 1 GiB/,
+    /now requests 2 GiB of memory because it ran out of memory with 1 GiB/,
   );
   cell.result(run, 0, cell.claim(run, 0, small!), starved);
   assert.equal(asked(), 4);
   assert.equal(cell.claim(run, 0, small!), 0, 'the small one has too little for it');
   const fence = cell.claim(run, 0, large!);
   assert.equal(cell.state.sessions.get(large!)!.memoryUsed, 4 * GIB);
-  assert.match(explain(cell.state, run, 0), /runs on node-large .*asks for 4 GiB of memory/);
+  assert.match(explain(cell.state, run, 0), /running on node-large .*requests 4 GiB of memory/);
   cell.result(run, 0, fence, starved);
   assert.equal(asked(), 5);
   cell.result(run, 0, cell.claim(run, 0, large!), starved);

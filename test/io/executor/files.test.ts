@@ -205,14 +205,14 @@ test('names that Windows does not know are refused there, and only there', async
       { platform },
     );
   const bad = [
-    ['CON', /name of a device/],
-    ['d/nul.txt', /name of a device/],
-    ['com1', /name of a device/],
+    ['CON', /reserved device name/],
+    ['d/nul.txt', /reserved device name/],
+    ['com1', /reserved device name/],
     ['a.', /ends with a dot or a space/],
     ['a ', /ends with a dot/],
-    ['a:b', /has ":"/],
-    ['q?', /has "\?"/],
-    ['new\nline', /has "\\n"/],
+    ['a:b', /contains ":"/],
+    ['q?', /contains "\?"/],
+    ['new\nline', /contains "\\n"/],
   ] as const;
   for (const [name, says] of bad) {
     await assert.rejects(

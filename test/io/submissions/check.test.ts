@@ -74,7 +74,7 @@ modules:
     {
       modules: ['encode'],
       count: 1,
-      text: 'needs tool ffmpeg >=6: no node has it (nearest: anser lacks tool ffmpeg >=6)',
+      text: 'requires tool ffmpeg >=6, which no node has (closest match: anser lacks tool ffmpeg >=6)',
     },
   ]);
   assert.deepEqual(found.assumedTools, ['exiftool']);
@@ -121,7 +121,7 @@ test('who is drained or silent now is told apart from who lacks something', asyn
     (await check('modules: { a: { run: x } }', {}, on)).unplaced[0]?.text;
   assert.equal(await text(nodes), undefined);
   assert.match((await text(all('draining')))!, /^all 2 nodes are drained$/);
-  assert.match((await text(all('suspect')))!, /^all 2 nodes do not answer$/);
+  assert.match((await text(all('suspect')))!, /^all 2 nodes are not responding$/);
   assert.equal(await text(all('dead')), 'no node is connected');
 });
 

@@ -18,6 +18,12 @@ export interface NeedEnd {
 
 export const plainSuccess: NeedEnd = { result: 'success', outcome: 'success', failures: [] };
 
+/**
+ * Surrounds a module's title in the entry of `NeedEnd.failures` that reports lost artifacts. The
+ * leader sends the entry and workers of every version match it, so the wording must not change.
+ */
+export const LOST_FILES_TEXT = { prefix: 'the files of ', suffix: ' are lost' } as const;
+
 export function needEnd(run: RunRecord, position: number): NeedEnd {
   const need = run.modules[position]!;
   if (need.phase === 'succeeded' || run.flow === null) return plainSuccess;
