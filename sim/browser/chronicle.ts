@@ -12,6 +12,7 @@ import type { SimNode } from '../sim-node.ts';
 import { describePaths, type NamedPath } from '../timeline/names.ts';
 import type { Action } from './story.ts';
 import type { HappeningKind } from './view.ts';
+import { shownReason } from '../../src/core/cell/spec/sentences.ts';
 
 /** Of more there is the number. */
 const NAMES_MAX = 3;
@@ -197,7 +198,7 @@ export class Chronicle {
       'work',
       run.phase === 'succeeded'
         ? `${run.spec.name} is done after ${took}. ${twice}`
-        : `${run.spec.name} has ${run.phase} after ${took}: ${run.reason}`,
+        : `${run.spec.name} has ${run.phase} after ${took}: ${shownReason(run.reason)}`,
     );
   }
 

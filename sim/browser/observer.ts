@@ -3,6 +3,7 @@ import { majorityOf } from '../../src/core/raft/quorum.ts';
 import { runsNewestFirst } from '../../src/core/cell/state/accessors.ts';
 import type { RunRecord } from '../../src/core/cell/state/state.ts';
 import type { ModulePhase } from '../../src/core/cell/spec/types.ts';
+import { shownReason } from '../../src/core/cell/spec/sentences.ts';
 import { nodeOfMember, type RunId } from '../../src/core/lib/ids.ts';
 import type { Replica } from '../../src/runtime/member/replica.ts';
 import type { Cluster } from '../cluster.ts';
@@ -178,7 +179,7 @@ export class Observer {
     const view: RunView = {
       name: runName(run, { run: run.number }),
       phase: run.phase,
-      reason: run.reason,
+      reason: shownReason(run.reason),
       submittedMs: sinceMs(run.submittedAt),
       endedMs: run.finishedAt === 0 ? -1 : sinceMs(run.finishedAt),
       modules: run.modules.map(({ phase }) => letters[phase]).join(''),

@@ -11,6 +11,7 @@ import type {
   ResultItem,
   RunSpec,
 } from '../../src/core/cell/spec/types.ts';
+import { beginsAs } from '../../src/core/cell/spec/sentences.ts';
 import type { CellId, Cid, NodeId } from '../../src/core/lib/ids.ts';
 import { decodeTree } from '../../src/protocol/tree-codec.ts';
 import type { BlobShelf } from '../ports/blob-store.ts';
@@ -62,7 +63,7 @@ export class CopyChecker implements Checker {
         event.type === 'module' &&
         command?.type === 'invalidate' &&
         (event.phase === 'ready' || event.phase === 'waiting') &&
-        event.note.startsWith('runs again')
+        beginsAs(event.note, 'rebuilding')
       )
         this.invalidated += 1;
     }

@@ -5,7 +5,7 @@
  */
 import { findRun } from '../../src/core/cell/state/accessors.ts';
 import type { CellState, RunRecord } from '../../src/core/cell/state/state.ts';
-import { TWIN_REASON } from '../../src/core/cell/rules/duplicate-runs.ts';
+import { beginsAs, valuesIn } from '../../src/core/cell/spec/sentences.ts';
 import type { Cluster } from '../cluster.ts';
 import { healNodes } from '../runner/core-heal.ts';
 import { isFormed } from '../runner/formation.ts';
@@ -75,10 +75,10 @@ function lookForRuns(cluster: Cluster, state: CellState, workload: Workload): vo
 /** Follows the runs for whose sake it was cancelled. */
 function gaveWayToItself(state: CellState, run: RunRecord): boolean {
   const seen = new Set<RunRecord>();
-  for (let at: RunRecord | undefined = run; at?.reason.startsWith(TWIN_REASON) === true;) {
+  for (let at: RunRecord | undefined = run; at !== undefined && beginsAs(at.reason, 'duplicate');) {
     if (seen.has(at)) return true;
     seen.add(at);
-    at = findRun(state, at.reason.slice(TWIN_REASON.length + 1));
+    at = findRun(state, valuesIn(at.reason, 'duplicate')?.['run'] ?? '');
   }
   return false;
 }

@@ -1,6 +1,5 @@
 /** What a view of a run says that must never be taken back. */
-import { PASSED_ON_REASON } from '../../src/core/cell/merge/duplicates.ts';
-import { TWIN_REASON } from '../../src/core/cell/rules/duplicate-runs.ts';
+import { beginsAs } from '../../src/core/cell/spec/sentences.ts';
 import { Hasher } from '../../src/core/lib/hash.ts';
 import type { RunSeen } from './events.ts';
 
@@ -16,8 +15,11 @@ export interface RunShown {
   }[];
 }
 
+/** The reasons for which a merge cancels a run because of its duplicate. */
+const duplicateReasons = ['duplicate', 'duplicateRemoved', 'duplicateCancelled'] as const;
+
 export function runSeen({ phase, reason = '', moduleList }: RunShown): RunSeen {
-  const isTwin = reason.startsWith(TWIN_REASON) || reason.startsWith(PASSED_ON_REASON);
+  const isTwin = duplicateReasons.some((code) => beginsAs(reason, code, 'shown'));
   return {
     type: 'run',
     phase,

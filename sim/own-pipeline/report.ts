@@ -5,6 +5,7 @@ import type { ExecutionRecord } from '../ledger.ts';
 import type { Reign } from '../timeline/leadership.ts';
 import { readable } from '../timeline/names.ts';
 import type { OwnRun } from './own-run.ts';
+import { shownReason } from '../../src/core/cell/spec/sentences.ts';
 
 /** Names in one line; more are counted. */
 const NAMES_MAX = 8;
@@ -48,7 +49,7 @@ function resultText(
     healthyMs === undefined
       ? ''
       : `; without faults ${formatDuration(healthyMs)} (${own.durationMs >= healthyMs ? '+' : '−'}${formatDuration(Math.abs(own.durationMs - healthyMs))})`;
-  return `${record.phase === 'succeeded' ? '✓' : '✗'} ${record.phase} after ${formatDuration(own.durationMs)}${compared}${record.reason === '' ? '' : `: ${readable(record.reason)}`}`;
+  return `${record.phase === 'succeeded' ? '✓' : '✗'} ${record.phase} after ${formatDuration(own.durationMs)}${compared}${record.reason === '' ? '' : `: ${readable(shownReason(record.reason))}`}`;
 }
 
 /** Why it goes no further, as far as the cluster can say. */

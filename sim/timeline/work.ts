@@ -1,6 +1,7 @@
 /** Turns what was applied to a cell's state into lines about runs and modules. */
 import { moduleName as nameOf } from '../../src/core/cell/state/accessors.ts';
 import type { CellEvent, Command, ModuleSpec, Reply } from '../../src/core/cell/spec/types.ts';
+import { shownNote, shownReason } from '../../src/core/cell/spec/sentences.ts';
 import type { RunRecord } from '../../src/core/cell/state/state.ts';
 import { CLAIMS_PER_BATCH_MAX, type Fence, type RunNumber } from '../../src/core/lib/ids.ts';
 import type { Applied } from '../checkers/checker.ts';
@@ -78,7 +79,7 @@ export class WorkStory {
   ): 0 | 1 {
     const name = `${runName(run, event)}: ${moduleName(run, event.module)}`;
     const on = this.#holders.get(holderKey(event)) ?? 'nobody';
-    const note = event.note === '' ? '' : `: ${readable(event.note)}`;
+    const note = event.note === '' ? '' : `: ${readable(shownNote(event.note))}`;
     switch (event.phase) {
       // Its event says how many there are.
       case 'expanded':
@@ -152,7 +153,8 @@ export class WorkStory {
       case 'runFinal': {
         const since = this.#submittedAt.get(event.run);
         const run = runOf(event.run);
-        const reason = run === undefined || run.reason === '' ? '' : `: ${readable(run.reason)}`;
+        const reason =
+          run === undefined || run.reason === '' ? '' : `: ${readable(shownReason(run.reason))}`;
         this.#say(
           'run',
           who,

@@ -13,6 +13,7 @@ import { allSaid } from '../../protocol/said.ts';
 import { Cluster } from './cluster.ts';
 import { released } from './released.ts';
 import type { TestNode } from './test-node.ts';
+import { shownError, shownNote, shownReason } from '../../../src/core/cell/spec/sentences.ts';
 
 const folder = fileURLToPath(new URL('../../protocol/released/', import.meta.url));
 
@@ -38,7 +39,19 @@ export function recordings(): string[] {
 export function unpack(commit: string, dataDir: string): Recorded {
   mkdirSync(dataDir, { recursive: true });
   execFileSync('tar', ['x', '-C', dataDir, '-f', join(folder, `${commit}.tar.gz`)]);
-  return JSON.parse(readFileSync(join(folder, `${commit}.expected.json`), 'utf8')) as Recorded;
+  const text = readFileSync(join(folder, `${commit}.expected.json`), 'utf8');
+  const recorded = JSON.parse(text) as Recorded;
+  return { ...recorded, runs: recorded.runs.map(inCurrentWording) };
+}
+
+/** Released versions showed notes, reasons and errors as they are stored. */
+function inCurrentWording(run: RunJson): RunJson {
+  const moduleList = run.moduleList.map((module) => ({
+    ...module,
+    note: shownNote(module.note),
+    error: shownError(module.error),
+  }));
+  return { ...run, reason: shownReason(run.reason), moduleList };
 }
 
 function digest(value: unknown): string {

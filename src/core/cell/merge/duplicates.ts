@@ -8,8 +8,9 @@ import { cancelRun } from '../rules/finish.ts';
 import { mergeRunPauses } from '../rules/pause.ts';
 import { answeredRun, rememberRunOf } from '../state/requests.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
-import { hasGivenWay, TWIN_REASON } from '../rules/duplicate-runs.ts';
+import { hasGivenWay } from '../rules/duplicate-runs.ts';
 import type { CellEvent } from '../spec/types.ts';
+import { sentence } from '../spec/sentences.ts';
 
 /** A run of a lower rank gives way to its duplicate. A user's cancel applies to both. */
 const ranks = {
@@ -21,9 +22,6 @@ const ranks = {
   cancelled: 5,
   succeeded: 6,
 } as const;
-
-/** How the reason begins when a cancel reaches a run through a duplicate that had given way to it. */
-export const PASSED_ON_REASON = 'its duplicate was cancelled:';
 
 /** @param duplicate tells which modules are effectful, because a finished run no longer does. */
 function rankOf(state: CellState, run: RunRecord, duplicate: RunRecord): number {
@@ -51,7 +49,7 @@ export function settleDuplicates(state: CellState, run: RunRecord, events: CellE
     // A clean-up such as a rollback would undo the work of a duplicate that is still wanted.
     const cleansUp = isUnwanted && loser.startedAt !== 0;
     const hadKey = answeredRun(state, run.requestKey) === loser;
-    cancelRun(state, loser, `${TWIN_REASON} ${winner.shortId}`, events, cleansUp);
+    cancelRun(state, loser, sentence('duplicate', { run: winner.shortId }), events, cleansUp);
     if (hadKey) rememberRunOf(state, winner);
   }
 }
@@ -67,7 +65,7 @@ export function passOnCancel(
   events: CellEvent[],
 ): void {
   if (!hasGivenWay(state, own) || rankOf(state, other, own) !== ranks.cancelled) return;
-  const reason = `${PASSED_ON_REASON} ${cancelledFor(other)}`;
+  const reason = sentence('duplicateCancelled', { reason: cancelledFor(other)! });
   for (const run of state.runs.values()) {
     const isLive = !isRunFinal(run.phase) && cancelledFor(run) === undefined;
     if (isLive && run.requestKey === own.requestKey)

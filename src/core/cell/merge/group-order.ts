@@ -11,6 +11,7 @@ import { homeOf } from '../state/lineage.ts';
 import { editRun } from '../state/mutate.ts';
 import { countOf, isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
 import type { CellEvent } from '../spec/types.ts';
+import { sentence } from '../spec/sentences.ts';
 
 /** Moves an imported run from the end of its group to its place. A run in progress here keeps its turn. */
 export function placeInGroup(state: CellState, run: RunRecord, events: CellEvent[]): void {
@@ -48,7 +49,7 @@ function cancelIfOvertaken(
 ): void {
   if (isRunFinal(run.phase) || cancelledFor(run) !== undefined) return;
   if (run.requestKey === by.requestKey || !isOlder(state, run, by) || !hasProgress(by)) return;
-  const reason = `replaced by run ${by.shortId} of group ${by.spec.concurrency!.group}, which is newer and started during a partition`;
+  const reason = sentence('overtaken', { run: by.shortId, group: by.spec.concurrency!.group });
   cancelRun(state, run, reason, events, run.startedAt !== 0);
 }
 

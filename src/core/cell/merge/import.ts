@@ -49,10 +49,10 @@ import {
   isPreferred,
   isTwinKey,
   rememberTwins,
-  TWIN_REASON,
   twinKey,
 } from '../rules/duplicate-runs.ts';
 import type { CellEvent, Command } from '../spec/types.ts';
+import { sentence } from '../spec/sentences.ts';
 import { mergeTables } from '../rules/table-rows.ts';
 import { readTables, tablesPlain } from '../tables/snapshot.ts';
 import { readWrites, rememberWrites, writesPlain } from '../state/writes.ts';
@@ -321,10 +321,8 @@ function endForgotten(state: CellState, request: ForeignRequest, events: CellEve
   const isTwin = isTwinKey(state, request.key);
   if (request.key !== (isTwin ? twinKey(own.requestKey, request) : own.requestKey)) return;
   if (own.modules.every((module) => isFinal(module.phase) || !specOf(module).effectful)) return;
-  if (!isTwin)
-    endNow(state, own, 'it ended where the rest of the cluster was, and was removed there', events);
-  else if (!isPreferred(state, own))
-    endNow(state, own, `${TWIN_REASON} where the rest of the cluster was`, events);
+  if (!isTwin) endNow(state, own, sentence('removedElsewhere'), events);
+  else if (!isPreferred(state, own)) endNow(state, own, sentence('duplicateRemoved'), events);
 }
 
 function takeRun(

@@ -12,8 +12,9 @@ import { answeredRun, rememberRunOf } from '../state/requests.ts';
 import { insertRun } from '../snapshot/restore.ts';
 import { dropRecord } from '../rules/retention.ts';
 import { isRunFinal, type CellState, type Pause, type RunRecord } from '../state/state.ts';
-import { hasGivenWay, isPreferred, TWIN_REASON } from '../rules/duplicate-runs.ts';
+import { hasGivenWay, isPreferred } from '../rules/duplicate-runs.ts';
 import type { CellEvent } from '../spec/types.ts';
+import { sentence } from '../spec/sentences.ts';
 import { pairs, sayOneTwice, takeResults } from './shared-run.ts';
 import { announceLiveRun } from './runs.ts';
 
@@ -43,7 +44,7 @@ function goOn(
   announceLiveRun(state, run, events);
   // Its client asked here, too, when nobody answered there.
   if (before !== undefined && before.phase !== 'failed')
-    endNow(state, run, `${TWIN_REASON} ${before.shortId}`, events);
+    endNow(state, run, sentence('duplicate', { run: before.shortId }), events);
   else maybeEndRun(state, run, events);
 }
 

@@ -23,6 +23,7 @@ import {
   type RunRecord,
 } from '../state/state.ts';
 import type { CellEvent } from '../spec/types.ts';
+import { sentence } from '../spec/sentences.ts';
 
 export function takeResults(
   state: CellState,
@@ -71,12 +72,10 @@ function takeItems(
     const skipped = itemsOf(other, theirs).map(({ phase }) => phase === 'skipped');
     expandAs(state, template, skipped, events);
   } else if (ours.count !== theirs.count && specOf(template).effectful) {
-    const message = `its list has ${ours.count} items, and had ${theirs.count} where the cluster was in two parts; some of those were executed`;
+    const message = sentence('listLengthsDiffer', { count: ours.count, other: theirs.count });
     failList(state, template, message, events);
   } else if (specOf(template).effectful && hasOtherList(state, template, other)) {
-    const message =
-      'the two sides of a partition computed different lists, and items of the other list were executed';
-    failList(state, template, message, events);
+    failList(state, template, sentence('listsDiffer'), events);
   }
 }
 
@@ -221,7 +220,7 @@ function takeClaim(
   events.push(moduleEvent(state, module));
 }
 
-const elsewhere = 'executed while the cluster was in two parts';
+const elsewhere = sentence('ranElsewhere');
 
 /** Both did the work: the first result that was recorded here counts. */
 export function sayOneTwice(state: CellState, module: ModuleRecord, theirs: ModuleRecord): void {
@@ -229,5 +228,5 @@ export function sayOneTwice(state: CellState, module: ModuleRecord, theirs: Modu
   if (theirs.nodeId === module.nodeId && theirs.acceptedFence === module.acceptedFence) return;
   if (theirs.reusedFrom !== 0 || module.reusedFrom !== 0) return;
   const name = state.nodeNames.get(theirs.nodeId as NodeId) ?? theirs.nodeId.slice(-8);
-  editModule(state, module).note = `executed twice, also on ${name}: the cluster was in two parts`;
+  editModule(state, module).note = sentence('ranTwice', { node: name });
 }

@@ -25,6 +25,7 @@ import { restPhase } from '../state/waves.ts';
 import { isWorthRetry, retryWaitMs } from './retry.ts';
 import type { CellState, ModuleRecord } from '../state/state.ts';
 import type { CellEvent, EarlierExecution, Outcome } from '../spec/types.ts';
+import { sentence } from '../spec/sentences.ts';
 
 /** It was stopped, and what it came to does not count: what it printed is kept, once, if it printed anything. */
 export function keepPrinted(
@@ -87,7 +88,7 @@ function readyAgain(
 /** The worker had no room: ready again, but not at once, or an idle leader and a busy worker would pass it to and fro. */
 export function declineClaim(state: CellState, module: ModuleRecord, events: CellEvent[]): void {
   editModule(state, module).notBefore = state.now + DECLINED_WAIT_MS;
-  returnClaim(state, module, 'the node had no room for it', events);
+  returnClaim(state, module, sentence('declined'), events);
 }
 
 /** An input was nowhere to be had, or what it left was lost before it was recorded. Not its fault; but not for ever. */
@@ -105,7 +106,7 @@ export function missedInput(
   keepPrinted(state, module, fence, outcome);
   writable.countedFence = fence;
   writable.notBefore = state.now + INPUT_MISSED_WAIT_MS;
-  const note = outcome.error?.message ?? 'an input could not be fetched';
+  const note = outcome.error?.message ?? sentence('inputMissing');
   returnClaim(state, module, note, events, outcome);
 }
 
@@ -131,15 +132,12 @@ export function loseClaim(
     log: null,
   });
   keepPast(state, module, module.fence, 'lost');
-  if (module.losses < LOSSES_MAX)
-    return readyAgain(state, module, `${note} (loss ${module.losses} of ${LOSSES_MAX})`, events);
-  setOutcome(
-    state,
-    module,
-    ownFailure('POISON', `${LOSSES_MAX} nodes were lost while they executed this module`),
-    0,
-  );
-  endModule(state, module, 'failed', 'POISON: it is not tried again', events);
+  if (module.losses < LOSSES_MAX) {
+    const counted = sentence('nodeLossCounted', { note, losses: module.losses, max: LOSSES_MAX });
+    return readyAgain(state, module, counted, events);
+  }
+  setOutcome(state, module, ownFailure('POISON', sentence('poison', { count: LOSSES_MAX })), 0);
+  endModule(state, module, 'failed', sentence('poisoned'), events);
   maybeEndRun(state, module.run, events);
 }
 
@@ -173,7 +171,7 @@ export function failAttempt(
     writable.acceptedFence = fence;
     // Looked at by people only: no copy of them is counted.
     if (outcome.files !== undefined) writable.holders = [module.nodeId as NodeId];
-    const note = isOver ? code : `${code}: \`retry\` says not to try again after this`;
+    const note = isOver ? code : sentence('retryExcluded', { code });
     endModule(state, module, 'failed', note, events);
     return maybeEndRun(state, module.run, events);
   }
@@ -190,11 +188,11 @@ export function failAttempt(
   if (memory > 0) raiseMemory(writable, memory);
   const wait = retryWaitMs(module, jitter);
   writable.notBefore = state.now + wait;
-  setPhase(
-    state,
-    module,
-    restPhase(module),
-    `attempt ${module.failures} of ${retry.attempts} failed (${code}), next one in ${wait} ms${memory > 0 ? ` with ${sizeText(memory)} of memory` : ''}`,
-  );
+  const values = { attempt: module.failures, attempts: retry.attempts, code, waitMs: wait };
+  const note =
+    memory > 0
+      ? sentence('retryingWithMemory', { ...values, memory: sizeText(memory) })
+      : sentence('retrying', values);
+  setPhase(state, module, restPhase(module), note);
   events.push(moduleEvent(state, module));
 }

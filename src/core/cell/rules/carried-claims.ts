@@ -10,6 +10,7 @@ import { modulePolicy } from '../spec/policy.ts';
 import { hasFreeSeat } from '../state/permits.ts';
 import { isFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
 import type { RunningClaim } from '../spec/types.ts';
+import { sentence } from '../spec/sentences.ts';
 
 /** From the last word of a cell until its nodes have sessions here; it takes half a second where all is well. */
 const CARRIED_WAIT_MS = 5000;
@@ -62,7 +63,7 @@ export function isUnderWay(module: ModuleRecord): boolean {
 export function awaitCarrier(state: CellState, module: ModuleRecord): void {
   const writable = editModule(state, module);
   writable.notBefore = state.now + CARRIED_WAIT_MS;
-  writable.note = 'its node comes over from another cell, and may still execute it';
+  writable.note = sentence('awaitingMergedNode');
 }
 
 /** Whether its last claim can live again: nobody has its seats, nor has a claim of another cell the same fence. */

@@ -19,6 +19,7 @@ import { takeCached } from './reuse.ts';
 import { endingIsOver } from '../state/permits.ts';
 import { moduleAt, type CellState, type ModuleRecord, type SessionRecord } from '../state/state.ts';
 import type { CellEvent, ClaimItem, Command, ModuleSpec, ReleaseReason } from '../spec/types.ts';
+import { sentence } from '../spec/sentences.ts';
 
 /** Why a module cannot be claimed by this session now, or '' if it can. The reducer and the planner share this rule. */
 export function claimProblem(
@@ -38,10 +39,10 @@ export function claimProblem(
 
 /** What the event of a hedged module says when one of its two executions is released. */
 const releaseNotes: Readonly<Record<ReleaseReason, string>> = {
-  declined: 'the node had no room for it',
-  released: 'the node handed it back',
-  lost: 'lost contact with its node',
-  timeout: 'no result after its timeout',
+  declined: 'its node ran out of capacity',
+  released: 'its node stopped it',
+  lost: 'its node became unreachable',
+  timeout: 'it timed out',
 };
 
 /** Grants each claim that `claimProblem` has nothing against, under a fence of its own. A refused claim gets the fence 0. */
@@ -180,9 +181,9 @@ function releaseOne(
         session,
         why: 'released',
       });
-      return returnClaim(state, module, 'the node handed it back', events);
+      return returnClaim(state, module, sentence('released'), events);
     case 'lost':
-      return loseClaim(state, module, 'lost contact with its node', events);
+      return loseClaim(state, module, sentence('contactLost'), events);
     case 'timeout':
       events.push({
         type: 'claimEnded',
@@ -197,7 +198,7 @@ function releaseOne(
         state,
         module,
         fence,
-        ownFailure('MODULE_TIMEOUT', `no result after its timeout of ${spec.timeoutMs} ms`),
+        ownFailure('MODULE_TIMEOUT', sentence('timedOut', { timeoutMs: spec.timeoutMs })),
         0,
         spec.effectful,
         events,

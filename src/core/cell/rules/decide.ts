@@ -10,6 +10,7 @@ import { ownFailure } from './outcome.ts';
 import { ok, refuse, type Applied } from '../spec/reply.ts';
 import { moduleAt, type CellState, type ModuleRecord } from '../state/state.ts';
 import type { CellEvent, Command, Decision } from '../spec/types.ts';
+import { sentence } from '../spec/sentences.ts';
 import { isAsked } from '../state/waves.ts';
 
 export function decide(state: CellState, { items }: Extract<Command, { type: 'decide' }>): Applied {
@@ -43,7 +44,7 @@ function answer(
   const { run, index } = module;
   const isSound = Number.isInteger(under) && under >= 0 && under <= UNDER_ALL;
   if (problem !== '' || !isSound || items.length > FOREACH_ITEMS_MAX) {
-    const message = problem === '' ? 'nobody can read the answer' : problem;
+    const message = problem === '' ? sentence('conditionInvalid') : problem;
     setOutcome(state, module, ownFailure('MODULE_CONDITION', message), 0);
     return endModule(state, module, 'failed', message, events);
   }

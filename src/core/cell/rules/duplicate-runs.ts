@@ -8,13 +8,11 @@ import { homesOf, isSameHome } from '../state/lineage.ts';
 import type { Home } from '../state/lineage-state.ts';
 import { forgetKeys, requestEntry, type ForeignRequest } from '../state/requests.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
+import { beginsAs } from '../spec/sentences.ts';
 
 const TWINS_LEVEL = 4;
 
 type Twin = Omit<ForeignRequest, 'isKept'>;
-
-/** How the reason begins for which a twin is cancelled. */
-export const TWIN_REASON = 'the same request is run';
 
 export function twinKey(requestKey: string, { cell, number }: Home): string {
   return `\0${cell} ${number} ${requestKey}`;
@@ -52,7 +50,7 @@ export function isForgottenTwin(
 /** It was cancelled for the sake of another run of its request, so no other one is for its sake. */
 export function hasGivenWay({ level, hooks }: CellState, run: RunRecord): boolean {
   if (level < TWINS_LEVEL || mutant(hooks, 'twins-end-each-other')) return false;
-  return cancelledFor(run)?.startsWith(TWIN_REASON) === true;
+  return beginsAs(cancelledFor(run) ?? '', 'duplicate');
 }
 
 /** Another run of its request has given way to it here. Then it goes on, though it gave way to that one elsewhere. */

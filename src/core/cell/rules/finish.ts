@@ -44,6 +44,7 @@ import {
 import { summarise } from './summary.ts';
 import { deleteRows } from '../tables/table.ts';
 import type { CellEvent, ModulePhase, Outcome, RunPhase } from '../spec/types.ts';
+import { sentence } from '../spec/sentences.ts';
 import { nextWave, restPhase } from '../state/waves.ts';
 
 export function moduleEvent(state: CellState, module: ModuleRecord): CellEvent {
@@ -195,21 +196,29 @@ function skippedAs(module: ModuleRecord): ['skipped' | 'cancelled', string] {
     lacking !== undefined &&
     (condition.written === '' || needs.every((at) => run.modules[at]!.phase === 'skipped'));
   if (condition !== undefined && !isLeftOut)
-    return ['skipped', `its \`if\` is false: ${condition.written ?? condition.text}`];
-  const need = run.modules[lacking!]!;
-  const how =
-    need.phase === 'failed'
-      ? 'failed'
-      : need.phase === 'succeeded'
-        ? 'was executed in spite of a failure or a skipped module before it'
-        : `was ${need.phase}`;
-  return ['skipped', `needs ${moduleName(need)}, which ${how}`];
+    return [
+      'skipped',
+      sentence('conditionFalseWithText', { condition: condition.written ?? condition.text }),
+    ];
+  return ['skipped', dependencyNote(run.modules[lacking!]!)];
 }
 
+function dependencyNote(need: ModuleRecord): string {
+  const { phase } = need;
+  const module = moduleName(need);
+  if (phase === 'failed') return sentence('dependencyFailed', { module });
+  if (phase === 'succeeded') return sentence('dependencyRanAnyway', { module });
+  return sentence('dependencyEnded', { module, phase });
+}
+
+/** The reason of a run that was cancelled without one. */
+const NO_REASON = sentence('cancelled');
+
 function endingNote({ phase, reason, cancelled }: Ending): string {
-  if (!cancelled || phase === 'failed')
-    return `the run ${phase === 'failed' ? 'failed' : 'was cancelled'}: ${reason}`;
-  return reason === 'cancelled' ? 'the run was cancelled' : `the run was cancelled: ${reason}`;
+  if (phase === 'failed') return sentence('runFailed', { reason });
+  return cancelled && reason === NO_REASON
+    ? sentence('runCancelled')
+    : sentence('runCancelledFor', { reason });
 }
 
 /**
@@ -228,7 +237,7 @@ export function begin(
     return true;
   }
   if (verdict === 'ask') {
-    setPhase(state, module, 'waiting', 'its `if` is evaluated');
+    setPhase(state, module, 'waiting', sentence('conditionPending'));
     events.push(moduleEvent(state, module));
     return false;
   }
@@ -278,7 +287,7 @@ function expand(
   if (itemsUnder !== undefined) skipItems(state, template, itemsUnder, events);
   if (count > 0 && expansionOf(run.modules[first]!).open > 0) return false;
   setOutcome(state, template, gathered(state, template), 0);
-  const note = count === 0 ? 'its list is empty' : 'its `if` is false for each item';
+  const note = sentence(count === 0 ? 'listEmpty' : 'conditionFalseForAll');
   closeModule(state, template, 'succeeded', note, events);
   return true;
 }
@@ -323,7 +332,7 @@ export function expandAs(
   run.flow?.answers.set(template.index, UNDER_ALL);
   for (const item of itemsOf(run, expansion)) {
     if (skipped[item.item]) {
-      closeModule(state, item, 'skipped', 'its `if` is false', events);
+      closeModule(state, item, 'skipped', sentence('conditionFalse'), events);
       expansion.open--;
     } else if (restPhase(item) === 'waiting') {
       setPhase(state, item, 'waiting', '');
@@ -352,9 +361,9 @@ function skipItems(
 /** A run with more modules than are kept of all finished runs together would be gone as it ends. */
 function roomProblem({ liveModules }: CellState, { modules }: RunRecord, count: number): string {
   if (liveModules + count > LIVE_MODULES_MAX)
-    return `its list has ${count} items, and live runs would have more than ${LIVE_MODULES_MAX} modules`;
+    return sentence('listExceedsCell', { count, max: LIVE_MODULES_MAX });
   return modules.length + count > FINISHED_MODULES_MAX
-    ? `its list has ${count} items, and the run would have more than ${FINISHED_MODULES_MAX} modules`
+    ? sentence('listExceedsRun', { count, max: FINISHED_MODULES_MAX })
     : '';
 }
 
@@ -385,7 +394,7 @@ function itemEnded(state: CellState, item: ModuleRecord, events: CellEvent[]): v
     specOf(item).foreach!.failFast &&
     !mutant(state.hooks, 'fail-fast-ignored')
   ) {
-    const note = `${titleInLog(state, item)} failed (fail-fast)`;
+    const note = sentence('failFast', { module: titleInLog(state, item) });
     for (const other of itemsOf(run, expansion))
       if (!isFinal(other.phase)) cancelModule(state, other, note, events);
   }
@@ -396,10 +405,18 @@ function itemEnded(state: CellState, item: ModuleRecord, events: CellEvent[]): v
   }
   const failed = itemsOf(run, expansion).filter((other) => other.phase === 'failed');
   const first = failed.find(isFault) ?? failed[0]!;
-  const code = first.outcome?.error?.code ?? '';
-  const message = `${titleInLog(state, first)} failed${code === '' ? '' : `: ${code}`}${expansion.failed > 1 ? `, and ${expansion.failed - 1} more` : ''}`;
+  const message = failuresText(state, first, expansion.failed);
   setOutcome(state, template, ownFailure('MODULE_FOREACH', message), 0);
   endModule(state, template, 'failed', message, events);
+}
+
+/** Names the first of `count` failed modules with its error code, and counts the others. */
+function failuresText(state: CellState, failed: ModuleRecord, count: number): string {
+  const module = titleInLog(state, failed);
+  const code = failed.outcome?.error?.code ?? '';
+  const first =
+    code === '' ? sentence('failed', { module }) : sentence('failedWithCode', { module, code });
+  return count > 1 ? sentence('andMore', { first, count: count - 1 }) : first;
 }
 
 /**
@@ -412,8 +429,11 @@ function resumeItems(state: CellState, template: ModuleRecord, events: CellEvent
   const expansion = run.expansions.get(template.index)!;
   const count = countItems(run, specOf(template).foreach!);
   if (count !== expansion.count) {
-    const now = typeof count === 'number' ? `has ${count}` : `cannot be used: ${count.problem}`;
-    const message = `its list had ${expansion.count} items, and ${now} after it was made again`;
+    const before = expansion.count;
+    const message =
+      typeof count === 'number'
+        ? sentence('listChanged', { before, count })
+        : sentence('listBroken', { before, error: count.problem });
     return giveUpList(state, template, message, events);
   }
   for (const item of itemsOf(run, expansion)) {
@@ -482,7 +502,7 @@ function cancelTogether(state: CellState, failed: ModuleRecord, events: CellEven
   const { together } = specOf(failed);
   if (together === undefined || !isFault(failed) || mutant(state.hooks, 'fail-fast-ignored'))
     return;
-  const note = `${moduleName(failed)} failed (fail-fast)`;
+  const note = sentence('failFast', { module: moduleName(failed) });
   for (const module of failed.run.modules) {
     if (module.item !== -1 || isFinal(module.phase)) continue;
     const { together: other, condition } = specOf(module);
@@ -499,7 +519,7 @@ function cancelTogether(state: CellState, failed: ModuleRecord, events: CellEven
 function skipDescendants(state: CellState, failed: ModuleRecord, events: CellEvent[]): void {
   const { childStart, childList, modules } = failed.run;
   const stack = [failed.index];
-  const note = `needs ${moduleName(failed)}, which failed`;
+  const note = sentence('dependencyFailed', { module: moduleName(failed) });
   for (let at = stack.pop(); at !== undefined; at = stack.pop()) {
     for (let c = childStart[at]!; c < childStart[at + 1]!; c++) {
       const child = modules[childList[c]!]!;
@@ -525,16 +545,7 @@ export function maybeEndRun(state: CellState, run: RunRecord, events: CellEvent[
   );
   const [first] = all;
   assert(first !== undefined, 'a module failed, and not for one of its items');
-  const failed = all.length;
-  const name = titleInLog(state, first);
-  const code = first.outcome?.error?.code ?? '';
-  endRun(
-    state,
-    run,
-    'failed',
-    `${name} failed${code === '' ? '' : `: ${code}`}${failed > 1 ? `, and ${failed - 1} more` : ''}`,
-    events,
-  );
+  endRun(state, run, 'failed', failuresText(state, first, all.length), events);
 }
 
 function endRun(
@@ -588,17 +599,17 @@ export function cancelRun(
   const isFirst = flow !== null && flow.ending?.cancelled !== true && hasTurn;
   if (isFirst && !mutant(state.hooks, 'clean-up-cancelled')) {
     const { phase, reason: before } = flow.ending ?? { phase: 'cancelled', reason };
-    const kept = before === '' ? 'cancelled' : clip(before, REASON_LENGTH_MAX);
+    const kept = before === '' ? NO_REASON : clip(before, REASON_LENGTH_MAX);
     return cleanUp(state, run, { phase, reason: kept, cancelled: true }, events);
   }
-  const note = reason === '' ? 'the run was cancelled' : `the run was cancelled: ${reason}`;
+  const note = reason === '' ? sentence('runCancelled') : sentence('runCancelledFor', { reason });
   if (flow !== null) {
     const { phase, reason: before } = flow.ending ?? { phase: 'cancelled', reason };
-    endOpen(state, run, hasTurn ? 'the run was cancelled once more' : note, events);
-    return endRun(state, run, phase, before === '' ? 'cancelled' : before, events);
+    endOpen(state, run, hasTurn ? sentence('runCancelledAgain') : note, events);
+    return endRun(state, run, phase, before === '' ? NO_REASON : before, events);
   }
   cancelModules(state, run, note, events);
-  endRun(state, run, 'cancelled', reason === '' ? 'cancelled' : reason, events);
+  endRun(state, run, 'cancelled', reason === '' ? NO_REASON : reason, events);
 }
 
 /** The run cannot come to a good end any more, whatever its open modules do. @param reason begins with an error code. */
@@ -612,7 +623,7 @@ export function failRun(
     const kept = clip(reason, REASON_LENGTH_MAX);
     return cleanUp(state, run, { phase: 'failed', reason: kept, cancelled: false }, events);
   }
-  cancelModules(state, run, `the run failed: ${reason}`, events);
+  cancelModules(state, run, sentence('runFailed', { reason }), events);
   endRun(state, run, 'failed', reason, events);
 }
 

@@ -29,6 +29,7 @@ import {
 } from '../state/state.ts';
 import { valuesBytes } from './summary.ts';
 import type { Outcome } from '../spec/types.ts';
+import { sentence } from '../spec/sentences.ts';
 
 /** The code of a successful execution in the history of a module that has another result. */
 const SUPERSEDED = 'RESULT_SUPERSEDED';
@@ -116,8 +117,11 @@ function record(state: CellState, run: RunRecord, result: ForeignResult): Module
   if (module === undefined || module.phase === 'succeeded') return undefined;
   const { outcome, fence, holders, nodeId, attempt, startedAt, finishedAt } = result;
   const node = state.nodeNames.get(nodeId as NodeId) ?? nodeId.slice(-8);
-  const where = node === '' ? '' : ` on ${node}`;
-  const note = `succeeded${where} during a partition, while the other side recorded it as ${module.phase}`;
+  const { phase } = module;
+  const note =
+    node === ''
+      ? sentence('succeededElsewhere', { phase })
+      : sentence('succeededElsewhereOn', { node, phase });
   retireOwnExecution(state, module, fence);
   if (module.item !== -1 && module.phase === 'failed') expansionOf(module).failed--;
   replaceOutcome(state, module, outcome);

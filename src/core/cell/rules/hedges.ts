@@ -15,6 +15,7 @@ import { modulePolicy } from '../spec/policy.ts';
 import { refuse, type Applied } from '../spec/reply.ts';
 import { moduleAt, type CellState, type ModuleRecord, type SessionRecord } from '../state/state.ts';
 import type { CellEvent, ClaimItem } from '../spec/types.ts';
+import { sentence } from '../spec/sentences.ts';
 
 /** Whether such a module may ever have a hedge. */
 export function isHedgeable(module: ModuleRecord): boolean {
@@ -102,7 +103,7 @@ export function moveHedge(
 ): void {
   const { fence } = module.hedge!;
   moveClaim(state, module, fence, session);
-  events.push(hedgeEvent(state, module, true, fence, session.id, 'its node came back'));
+  events.push(hedgeEvent(state, module, true, fence, session.id, sentence('reconnected')));
 }
 
 /** Whether the module is executed twice now, and this is the fence of one of the two. */

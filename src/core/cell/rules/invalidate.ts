@@ -23,6 +23,7 @@ import {
   type RunRecord,
 } from '../state/state.ts';
 import type { CellEvent, Command } from '../spec/types.ts';
+import { sentence } from '../spec/sentences.ts';
 import { reopenWave, restPhase } from '../state/waves.ts';
 
 export function invalidate(
@@ -57,16 +58,16 @@ export function invalidateProblem(state: CellState, module: ModuleRecord): strin
 function invalidateOne(state: CellState, module: ModuleRecord, events: CellEvent[]): void {
   const { run } = module;
   const spec = specOf(module);
-  const lost = `${lostText(state, module)} lost`;
+  const loss = lostText(state, module);
   if (spec.effectful)
     return failRun(
       state,
       run,
-      `OUTPUT_LOST: ${lost}, and ${moduleName(module)} is effectful: it is not run again`,
+      sentence('lostEffectful', { loss, module: moduleName(module) }),
       events,
     );
   if (module.generation >= GENERATIONS_MAX)
-    return failRun(state, run, `OUTPUT_LOST: ${lost}, for the ${GENERATIONS_MAX}th time`, events);
+    return failRun(state, run, sentence('lostTooOften', { loss, times: GENERATIONS_MAX }), events);
   // That one was made again as well, and in vain: this one would wait for it for ever.
   const isInVain = run.flow === null || (openNeeds(module) === 0 && judge(module) === 'skip');
   const missing = spec.needs
@@ -76,22 +77,22 @@ function invalidateOne(state: CellState, module: ModuleRecord, events: CellEvent
     return failRun(
       state,
       run,
-      `OUTPUT_LOST: ${lost}, and ${moduleName(missing)}, which it needs, was made again and did not succeed`,
+      sentence('lostDependency', { loss, module: moduleName(missing) }),
       events,
     );
-  reopen(state, module, `runs again: ${lost}`, events);
+  reopen(state, module, loss, events);
 }
 
-/** `output parts of split is` */
+/** Describes the lost outputs of a module, and the nodes that stored them. */
 function lostText(state: CellState, module: ModuleRecord): string {
   const names = Object.keys(module.outcome?.files ?? {}).sort();
   const gone = module.holders.map((node) => state.nodeNames.get(node) ?? node.slice(-8));
-  const where =
-    gone.length === 0 ? '' : ` (${gone.join(', ')} had ${names.length === 1 ? 'it' : 'them'})`;
-  return `output${names.length === 1 ? '' : 's'} ${names.join(', ')} of ${moduleName(module)}${where} ${names.length === 1 ? 'is' : 'are'}`;
+  const values = { outputs: names.join(', '), module: moduleName(module), nodes: gone.join(', ') };
+  if (gone.length === 0) return sentence(names.length === 1 ? 'outputLost' : 'outputsLost', values);
+  return sentence(names.length === 1 ? 'outputLostWith' : 'outputsLostWith', values);
 }
 
-function reopen(state: CellState, module: ModuleRecord, note: string, events: CellEvent[]): void {
+function reopen(state: CellState, module: ModuleRecord, loss: string, events: CellEvent[]): void {
   const { run } = module;
   const totals = editRun(state, run);
   totals.valuesBytes -= valuesBytes(module.outcome);
@@ -130,17 +131,17 @@ function reopen(state: CellState, module: ModuleRecord, note: string, events: Ce
     inputsMissed: 0,
   });
   Object.assign(writable, { outcome: null, holders: [], valuesDigest: null, reusedFrom: 0 });
-  if (module.item !== -1) return reopenItem(state, module, note, events);
+  if (module.item !== -1) return reopenItem(state, module, loss, events);
   const holdsWaves = run.waves !== null && reopenWave(run.waves, module.index);
   if (run.flow !== null) run.flow.standings[module.index] = 0;
-  setPhase(state, module, restPhase(module), note);
+  setPhase(state, module, restPhase(module), sentence('rebuilding', { loss }));
   events.push(moduleEvent(state, module));
   holdChildren(state, module, events);
   if (holdsWaves) holdLaterWaves(state, run, events);
 }
 
 /** What needs its module waits for it again. */
-function reopenItem(state: CellState, item: ModuleRecord, note: string, events: CellEvent[]): void {
+function reopenItem(state: CellState, item: ModuleRecord, loss: string, events: CellEvent[]): void {
   const { run } = item;
   const template = run.modules[item.template]!;
   const writable = editModule(state, template);
@@ -158,10 +159,15 @@ function reopenItem(state: CellState, item: ModuleRecord, note: string, events: 
     });
     holdsWaves = run.waves !== null && reopenWave(run.waves, template.index);
     if (run.flow !== null) run.flow.standings[template.index] = 0;
-    setPhase(state, template, 'expanded', `${moduleName(item)} ${note}`);
+    setPhase(
+      state,
+      template,
+      'expanded',
+      sentence('rebuildingItem', { item: moduleName(item), loss }),
+    );
     events.push(moduleEvent(state, template));
   }
-  setPhase(state, item, restPhase(item), note);
+  setPhase(state, item, restPhase(item), sentence('rebuilding', { loss }));
   events.push(moduleEvent(state, item));
   if (!wasOver) return;
   holdChildren(state, template, events);
@@ -169,7 +175,7 @@ function reopenItem(state: CellState, item: ModuleRecord, note: string, events: 
 }
 
 function holdChildren(state: CellState, { run, index }: ModuleRecord, events: CellEvent[]): void {
-  const note = `waits for ${run.spec.modules[index]!.name}, which runs again`;
+  const note = sentence('awaitingRebuild', { module: run.spec.modules[index]!.name });
   for (let at = run.childStart[index]!; at < run.childStart[index + 1]!; at++) {
     const child = run.modules[run.childList[at]!]!;
     const writable = editModule(state, child);
@@ -196,7 +202,7 @@ function holdItems(
 }
 
 function holdLaterWaves(state: CellState, run: RunRecord, events: CellEvent[]): void {
-  for (const module of run.modules) hold(state, module, 'an earlier wave is open again', events);
+  for (const module of run.modules) hold(state, module, sentence('awaitingWave'), events);
 }
 
 function hold(state: CellState, module: ModuleRecord, note: string, events: CellEvent[]): void {

@@ -27,6 +27,7 @@ import {
 import { clip } from '../state/mutate.ts';
 import type { ModuleRecord, RunRecord } from '../state/state.ts';
 import type { Beginning, EarlierExecution, ModuleError, Outcome } from '../spec/types.ts';
+import { sentence } from '../spec/sentences.ts';
 
 const noValues: Outcome['values'] = {};
 
@@ -44,18 +45,18 @@ function sizeOfValues(run: RunRecord, values: Outcome['values']): string | numbe
   let bytes = 0;
   for (const [name, value] of Object.entries(values)) {
     if (name.length > NAME_LENGTH_MAX || !name.isWellFormed())
-      return `the name of an output has over ${NAME_LENGTH_MAX} characters or is not text`;
+      return sentence('outputNameInvalid', { max: NAME_LENGTH_MAX });
     const problem = jsonProblem(value);
-    if (problem !== undefined) return `output ${name}: ${problem}`;
+    if (problem !== undefined) return sentence('outputInvalid', { output: name, problem });
     const size = utf8Length(jsonText(value));
     if (size > VALUE_BYTES_MAX)
-      return `output ${name} has ${size} bytes, at most ${VALUE_BYTES_MAX} are allowed`;
+      return sentence('outputTooLarge', { output: name, bytes: size, max: VALUE_BYTES_MAX });
     bytes += size + utf8Length(name);
   }
   if (bytes > VALUES_PER_MODULE_BYTES_MAX)
-    return `the outputs have ${bytes} bytes, at most ${VALUES_PER_MODULE_BYTES_MAX} are allowed`;
+    return sentence('outputsTooLarge', { bytes, max: VALUES_PER_MODULE_BYTES_MAX });
   if (run.valuesBytes + bytes > VALUES_PER_RUN_BYTES_MAX)
-    return `the outputs of this run have more than ${VALUES_PER_RUN_BYTES_MAX} bytes`;
+    return sentence('runOutputsTooLarge', { max: VALUES_PER_RUN_BYTES_MAX });
   return bytes;
 }
 
@@ -128,7 +129,7 @@ export function keptOutcome(module: ModuleRecord, reported: Outcome): KeptOutcom
   const names = ok ? keptNames(due, reported) : undefined;
   let error = ok
     ? null
-    : (keptError(reported.error) ?? { code: 'MODULE_THREW', message: 'no reason was given' });
+    : (keptError(reported.error) ?? { code: 'MODULE_THREW', message: sentence('noReason') });
   const files = ok ? reported.files : filesOfFailure(specOf(module), reported.files);
   if (typeof size === 'string')
     error = { code: 'MODULE_OUTPUT', message: clip(size, ERROR_MESSAGE_LENGTH_MAX) };

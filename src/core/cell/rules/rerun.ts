@@ -23,6 +23,7 @@ import {
   type Writable,
 } from '../state/state.ts';
 import type { Command, ModulePhase, ModuleSpec } from '../spec/types.ts';
+import { beginsAs } from '../spec/sentences.ts';
 import { nextWave, restPhase } from '../state/waves.ts';
 
 type Rerun = Extract<Command, { type: 'rerun' }>;
@@ -178,7 +179,7 @@ function takeItems(
   if (isAnswered) run.flow!.answers.set(template, condition.under);
   for (let item = 0; item < old.count; item++) {
     const source = before.modules[old.first + item]!;
-    if (isAnswered && source.phase === 'skipped' && source.note.startsWith('its `if` is false')) {
+    if (isAnswered && source.phase === 'skipped' && beginsAs(source.note, 'conditionFalse')) {
       const module = run.modules[expansion.first + item]!;
       setPhase(run, module, 'skipped');
       Object.assign(module, { finishedAt: run.submittedAt, note: source.note });

@@ -27,6 +27,7 @@ import { isInVain } from './retry.ts';
 import { endingIsOver } from '../state/permits.ts';
 import { isFinal, moduleAt, type CellState, type ModuleRecord } from '../state/state.ts';
 import type { CellEvent, Command, Outcome, ResultItem, ResultVerdict } from '../spec/types.ts';
+import { sentence } from '../spec/sentences.ts';
 
 /** Below it the other execution goes on. */
 const IN_VAIN_LEVEL = 3;
@@ -111,7 +112,7 @@ function underLastFence(
         module,
         item.fence,
         false,
-        `one of two copies ended: ${kept.outcome.error?.code ?? ''}`,
+        `it failed with ${kept.outcome.error?.code ?? ''}`,
         events,
       );
       keepPast(state, module, item.fence, 'failed', kept.outcome);
@@ -144,10 +145,7 @@ function currentOutcome(state: CellState, module: ModuleRecord, item: ResultItem
   const current = inputsHashOfModule(state, module);
   if (current === '' || item.inputsHash === current) return kept;
   return {
-    outcome: ownFailure(
-      'INPUT_MISSING',
-      'what it takes was made again while it was executed, and is not the same',
-    ),
+    outcome: ownFailure('INPUT_MISSING', sentence('inputsChanged')),
     valuesBytes: 0,
   };
 }
@@ -178,7 +176,7 @@ function failed(
     return returnClaim(
       state,
       module,
-      code === 'MODULE_FENCED' ? 'its node lost contact and stopped it' : 'the node handed it back',
+      sentence(code === 'MODULE_FENCED' ? 'fenced' : 'released'),
       events,
       kept.outcome,
     );

@@ -12,6 +12,7 @@ import { keptOutcome } from './outcome.ts';
 import { ok, refuse, type Applied } from '../spec/reply.ts';
 import { moduleAt, type CellState, type ModuleRecord, type SessionRecord } from '../state/state.ts';
 import type { CellEvent, ClaimItem } from '../spec/types.ts';
+import { sentence } from '../spec/sentences.ts';
 
 /**
  * Ends a module that is ready and would be executed by that session now, if its result is known.
@@ -70,7 +71,8 @@ export function reused(
 }
 
 export function cachedNote(state: CellState, { run, reusedFrom }: ModuleRecord): string {
-  return `cached: its result is that of run ${reusedFrom === 0 ? run.shortId : (state.runs.get(reusedFrom)?.shortId ?? run.shortId)}`;
+  const origin = reusedFrom === 0 ? run : (state.runs.get(reusedFrom) ?? run);
+  return sentence('cached', { run: origin.shortId });
 }
 
 export function reuse(state: CellState, claims: readonly ClaimItem[]): Applied {

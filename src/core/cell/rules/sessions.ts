@@ -22,6 +22,7 @@ import { nodeCameOver } from './diverged-cells.ts';
 import { endingsAreOver, moveEnding } from '../state/permits.ts';
 import { isFinal, moduleAt, type CellState, type SessionRecord } from '../state/state.ts';
 import type { CellEvent, Command, RunningClaim } from '../spec/types.ts';
+import { sentence } from '../spec/sentences.ts';
 
 type SessionOpen = Extract<Command, { type: 'sessionOpen' }>;
 type SessionExpire = Extract<Command, { type: 'sessionExpire' }>;
@@ -128,12 +129,12 @@ function maybeClaimAgain(
     return;
   if (record.session !== 0) {
     moveClaim(state, record, fence, session);
-    setPhase(state, record, 'claimed', 'its node came back');
+    setPhase(state, record, 'claimed', sentence('reconnected'));
   } else {
     // Given to another meanwhile. By then its own node has killed it; if not, it is told to stop.
     if (!mayTake(state, record)) return;
     takeBackLoss(state, record);
-    setClaim(state, record, session, fence, 'its node came back');
+    setClaim(state, record, session, fence, sentence('reconnected'));
     editModule(state, record).notBefore = 0;
   }
   events.push(moduleEvent(state, record));
@@ -149,20 +150,12 @@ function closeSession(
 ): void {
   // By fence, not in the order of the map, which differs after a restore.
   const held = [...session.claims].sort(([a], [b]) => a - b);
+  const note = sentence(claims === 'lost' ? 'nodeLost' : 'notRunning', { node: session.name });
   for (const [fence, module] of held) {
     // Another one's loss was the last straw, and ended this one, too.
     if (!session.claims.has(fence)) continue;
     if (isOneOfTwo(module, fence)) {
-      endOneOfTwo(
-        state,
-        module,
-        fence,
-        claims === 'lost',
-        claims === 'lost'
-          ? `node ${session.name} was lost`
-          : `node ${session.name} does not execute it any more`,
-        events,
-      );
+      endOneOfTwo(state, module, fence, claims === 'lost', note, events);
       keepPast(state, module, fence, claims);
       if (claims === 'returned')
         events.push({
@@ -177,7 +170,7 @@ function closeSession(
     }
     dropClaim(state, module, fence, true);
     if (claims === 'lost') {
-      loseClaim(state, module, `node ${session.name} was lost`, events);
+      loseClaim(state, module, note, events);
       continue;
     }
     events.push({
@@ -188,7 +181,7 @@ function closeSession(
       session: session.id,
       why: 'released',
     });
-    returnClaim(state, module, `node ${session.name} does not execute it any more`, events);
+    returnClaim(state, module, note, events);
   }
   endingsAreOver(state, session.id, events);
   assert(session.claims.size === 0, 'a closed session holds nothing');

@@ -24,6 +24,7 @@ import { newRunInSlices } from '../state/run-record.ts';
 import { checkInSlices, type SpecProblem } from '../spec/run-spec.ts';
 import { isFinal, timeAfter, type CellState, type RunRecord } from '../state/state.ts';
 import type { CellEvent, Command, Reply, RunSpec } from '../spec/types.ts';
+import { sentence } from '../spec/sentences.ts';
 
 /** The run as it will be, which nothing refers to yet, or why there will be none. */
 export type PreparedRun = RunRecord | SpecProblem;
@@ -163,7 +164,7 @@ function replaceOthers(state: CellState, run: RunRecord, events: CellEvent[]): v
   const { concurrency } = run.spec;
   if (concurrency === undefined || run.group === null) return;
   const { group: name, cancelInProgress, queue } = concurrency;
-  const reason = `replaced by run ${run.shortId} of group ${name}`;
+  const reason = sentence('replaced', { run: run.shortId, group: name });
   for (const other of [...run.group.runs].toReversed()) {
     if (other === run) continue;
     const waits = waitsForTurn(state, other);

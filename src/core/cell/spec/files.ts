@@ -24,6 +24,7 @@ import type {
   FileTree,
   TreeDetails,
 } from './types.ts';
+import { sentence } from './sentences.ts';
 
 const kinds = ['file', 'program', 'tree'] as const;
 
@@ -171,11 +172,11 @@ export function filesProblem(spec: ModuleSpec, files: Outcome['files']): string 
   const { outputs } = filesOf(spec);
   const given = files === undefined ? 0 : Object.keys(files).length;
   if (given !== outputs.length)
-    return `${given} outputs with files were reported, ${outputs.length} are declared`;
+    return sentence('fileOutputsMiscounted', { reported: given, declared: outputs.length });
   for (const { name } of outputs) {
     const ref = own(files, name);
-    if (ref === undefined) return `output ${name} was not reported`;
-    if (!isSound(ref)) return `what was reported of output ${name} cannot be kept`;
+    if (ref === undefined) return sentence('fileOutputMissing', { output: name });
+    if (!isSound(ref)) return sentence('fileOutputInvalid', { output: name });
   }
   return '';
 }
@@ -224,7 +225,7 @@ export function digestsProblem(
   const wrong = due.find(
     (output) => own(digests, output)?.length !== own(files, output)!.count * DIGEST_BYTES,
   );
-  return wrong === undefined ? '' : `the digests of output ${wrong} are not those of its files`;
+  return wrong === undefined ? '' : sentence('digestsInvalid', { output: wrong });
 }
 
 /** Modes that say nothing: everybody may read the file. */

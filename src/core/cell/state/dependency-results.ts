@@ -3,6 +3,7 @@ import { moduleName, specOf } from './accessors.ts';
 import { isFault } from './conditions.ts';
 import { producersOf } from './foreach.ts';
 import { NEED_FAILURES_MAX } from '../spec/limits.ts';
+import { shownError } from '../spec/sentences.ts';
 import type { ModuleRecord, RunRecord } from './state.ts';
 
 export const results = ['success', 'failure', 'skipped', 'cancelled'] as const;
@@ -41,8 +42,8 @@ export function needEnd(run: RunRecord, position: number): NeedEnd {
 
 /** A worker has put the name of an item before its error; what the cluster found out itself lacks it. */
 function failureText(module: ModuleRecord): string {
-  const error = module.outcome?.error;
-  if (error == null) return moduleName(module);
+  const error = shownError(module.outcome?.error);
+  if (error === null) return moduleName(module);
   const isNamed = module.item === -1 || error.code.startsWith('MODULE_');
   return isNamed ? error.message : `${moduleName(module)}: ${error.message}`;
 }

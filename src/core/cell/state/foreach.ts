@@ -20,6 +20,7 @@ import { isFinal, type Expansion, type ModuleRecord, type RunRecord } from './st
 import { requiresOfItems, type ForeachSource, type ForeachSpec } from '../spec/foreach-spec.ts';
 import type { FilesRef, Json, Limit, ModuleSpec, Outcome } from '../spec/types.ts';
 import { ownKey } from '../spec/policy.ts';
+import { sentence } from '../spec/sentences.ts';
 
 /** What one item is: a value, or the file at this position of an output. */
 export type ItemSource =
@@ -130,7 +131,7 @@ export function valuesForItem(item: ModuleRecord, position: number): Outcome['va
 export function countItems(run: RunRecord, { source }: ForeachSpec): number | ListProblem {
   const count = isFiles(source) ? countFiles(run, source) : countValues(run, source);
   if (typeof count !== 'number' || count <= FOREACH_ITEMS_MAX) return count;
-  return { problem: `its list has ${count} items, at most ${FOREACH_ITEMS_MAX} are allowed` };
+  return { problem: sentence('listTooLong', { count, max: FOREACH_ITEMS_MAX }) };
 }
 
 type ValueSource = Extract<ForeachSource, { type: 'value' }>;
@@ -239,10 +240,9 @@ function listOf(
   const { outcome } = run.modules[position]!;
   const value = own(outcome?.values, output);
   if (Array.isArray(value) && !matrix) return { values: value as readonly Json[] };
-  const what = `output ${output} of ${run.spec.modules[position]!.name}`;
-  if (value === undefined || outcome === null)
-    return { problem: `there is no ${what}${named(outcome)}` };
-  if (typeof value !== 'string' && !matrix) return { problem: `${what} is not a list` };
+  const what = { output, module: run.spec.modules[position]!.name };
+  if (value === undefined || outcome === null) return { problem: missingText(what, outcome) };
+  if (typeof value !== 'string' && !matrix) return { problem: sentence('notList', what) };
   const key = `${output} ${matrix ? 'matrix' : noted ? 'noted' : ''}`;
   const known = parsedLists.get(outcome)?.get(key);
   if (known !== undefined) return known;
@@ -253,14 +253,18 @@ function listOf(
   return list;
 }
 
-function named(outcome: Outcome | null): string {
+/** Names an output of a module in error messages. */
+type OutputName = { readonly output: string; readonly module: string };
+
+function missingText(what: OutputName, outcome: Outcome | null): string {
   const names = Object.keys(outcome?.values ?? {}).sort();
-  return names.length === 0
-    ? ': it gave no values'
-    : `: it gave ${names.slice(0, NAMES_SHOWN_MAX).join(', ')}${names.length > NAMES_SHOWN_MAX ? ' …' : ''}`;
+  if (names.length === 0) return sentence('listMissing', what);
+  const some = names.slice(0, NAMES_SHOWN_MAX).join(', ');
+  const more = names.length > NAMES_SHOWN_MAX ? ' …' : '';
+  return sentence('listMissingAmong', { ...what, names: some + more });
 }
 
-function parsedList(text: string, what: string, noted: boolean): NotedList | ListProblem {
+function parsedList(text: string, what: OutputName, noted: boolean): NotedList | ListProblem {
   let value: Json;
   let written: Json | undefined;
   try {
@@ -268,26 +272,26 @@ function parsedList(text: string, what: string, noted: boolean): NotedList | Lis
     // What is counted and compared is what versions before the first level see.
     if (!noted) value = JSON.parse(text) as Json;
   } catch {
-    return { problem: `${what} is text that is not JSON, and not a list` };
+    return { problem: sentence('listNotJson', what) };
   }
-  if (!Array.isArray(value)) return { problem: `${what} is not a list` };
+  if (!Array.isArray(value)) return { problem: sentence('notList', what) };
   const problem = jsonProblem(value as Json);
-  if (problem !== undefined) return { problem: `${what}: ${problem}` };
+  if (problem !== undefined) return { problem: sentence('listInvalid', { ...what, problem }) };
   const values = value as readonly Json[];
   return written === undefined ? { values } : { values, written: written as readonly Json[] };
 }
 
-function parsedMatrix(text: string, what: string): NotedList | ListProblem {
+function parsedMatrix(text: string, what: OutputName): NotedList | ListProblem {
   try {
     const given = parseNoted(text);
     const problem = jsonProblem(given.value);
     return problem === undefined
       ? notedList(combinationsOfValue(given, FOREACH_ITEMS_MAX))
-      : { problem: `${what}: ${problem}` };
+      : { problem: sentence('listInvalid', { ...what, problem }) };
   } catch (error) {
     if (error instanceof MatrixProblem)
-      return { problem: `the matrix in ${what} ${error.message}` };
-    return { problem: `${what} is text that is not JSON, and not a matrix` };
+      return { problem: sentence('matrixInvalid', { ...what, problem: error.message }) };
+    return { problem: sentence('matrixNotJson', what) };
   }
 }
 

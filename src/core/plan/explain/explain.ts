@@ -18,6 +18,7 @@ import {
   type RunRecord,
 } from '../../cell/state/state.ts';
 import type { ModuleSpec } from '../../cell/spec/types.ts';
+import { shownError, shownNote } from '../../cell/spec/sentences.ts';
 import type { Fence, NodeId, RunNumber, SessionId } from '../../lib/ids.ts';
 import { memoryText } from '../../lib/memory-text.ts';
 import { sizeText } from '../../lib/size-text.ts';
@@ -263,7 +264,8 @@ export class Explainer {
   }
 
   #executing(module: ModuleRecord): string {
-    const { attempt, note, session, nodeId, hedge, fence } = module;
+    const note = shownNote(module.note);
+    const { attempt, session, nodeId, hedge, fence } = module;
     const { attempts } = specOf(module).retry;
     const which = attempt > 1 || attempts > 1 ? ` (attempt ${attempt} of ${attempts})` : '';
     const tried = Array.from(triedNodes(module).keys(), (node) => nodeName(this.#state, node));
@@ -288,7 +290,8 @@ export class Explainer {
   }
 
   #ended(module: ModuleRecord): string {
-    const { phase, nodeId, note, outcome } = module;
+    const { phase, nodeId, outcome } = module;
+    const note = shownNote(module.note);
     const memory = memoryText(outcome ?? {});
     const how =
       phase === 'succeeded' && nodeId !== ''
@@ -321,8 +324,8 @@ function fetchedText({ caches }: ModuleSpec): string {
  * match on exit codes.
  */
 function failureText({ outcome, note }: ModuleRecord): string {
-  const message = outcome?.error?.message ?? '';
-  return failedService(outcome) || (note.includes(message) ? '' : message);
+  const message = shownError(outcome?.error)?.message ?? '';
+  return failedService(outcome) || (shownNote(note).includes(message) ? '' : message);
 }
 
 function inOneLine(reasons: readonly Reason[]): string {

@@ -3,6 +3,7 @@ import { moduleName } from '../../../core/cell/state/accessors.ts';
 import { titleField } from '../../../core/cell/state/item-names.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../../core/cell/state/state.ts';
 import type { CellEvent, RunPhase } from '../../../core/cell/spec/types.ts';
+import { shownNote, shownReason } from '../../../core/cell/spec/sentences.ts';
 import type { RunEvent } from '../../api.ts';
 import { nodeName, shownPhase } from '../views/views.ts';
 
@@ -67,7 +68,7 @@ function saidOfRun(event: EventOfRun, run: RunRecord | undefined): Said {
     attempt: 0,
     fence: 0,
     durationMs: 0,
-    note: (isPause ? run?.paused?.reason : run?.reason) ?? '',
+    note: isPause ? (run?.paused?.reason ?? '') : shownReason(run?.reason ?? ''),
   };
 }
 
@@ -107,7 +108,7 @@ function saidOfModule(
       attempt: record?.attempt ?? 0,
       fence: event.fence,
       durationMs: 0,
-      note: event.note === '' ? what : `${what}: ${event.note}`,
+      note: event.note === '' ? what : `${what}: ${shownNote(event.note)}`,
     };
   }
   const outcome = record?.outcome ?? undefined;
@@ -119,7 +120,7 @@ function saidOfModule(
     attempt: event.attempt,
     fence: event.fence,
     durationMs: outcome?.durationMs ?? 0,
-    note: event.note,
+    note: shownNote(event.note),
     printed: outcome !== undefined && (outcome.tail !== '' || outcome.log !== undefined),
   };
 }

@@ -14,6 +14,7 @@ import type { RunTable } from '../../api.ts';
 import { Demands } from './demands.ts';
 import { newestSequence } from '../events/event-feed.ts';
 import { copyOfRun, nodeName, runSummary, shownPhase } from './views.ts';
+import { shownError, shownNote } from '../../../core/cell/spec/sentences.ts';
 
 /** The first failures are told with the end of what they printed; all others can be asked for. */
 const FAILURES_SHOWN_MAX = 50;
@@ -96,9 +97,9 @@ export function* runTable(
       failures.push({
         module: i,
         exitCode: outcome?.exitCode ?? null,
-        error: outcome?.error ?? null,
+        error: shownError(outcome?.error),
         tail: outcome?.tail ?? '',
-        note: module.note,
+        note: shownNote(module.note),
       });
     if (!slice.spent(ROW_STEPS)) continue;
     if (seen === run) seen = copyOfRun(run);

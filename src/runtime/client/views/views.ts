@@ -17,6 +17,7 @@ import {
   type RunRecord,
 } from '../../../core/cell/state/state.ts';
 import type { ModulePhase, RunPhase } from '../../../core/cell/spec/types.ts';
+import { shownError, shownNote, shownReason } from '../../../core/cell/spec/sentences.ts';
 import { wordsOf } from '../../../records/module.ts';
 import { priorityOf } from '../../../core/plan/explain/ahead.ts';
 import { groupReason } from '../../../core/plan/explain/reasons.ts';
@@ -110,8 +111,8 @@ function concurrencyOf(state: CellState, run: RunRecord): Pick<RunSummary, 'conc
 /** Why it did not succeed, or will not (one that cleans up has not ended), or for whom it waits. */
 function reasonOf(state: CellState, run: RunRecord): string {
   const ending = run.flow?.ending ?? null;
-  if (ending !== null) return `${ending.reason}, and cleans up`;
-  return groupReason(state, run)[0]?.text ?? run.reason;
+  if (ending !== null) return `${shownReason(ending.reason)}, and cleans up`;
+  return groupReason(state, run)[0]?.text ?? shownReason(run.reason);
 }
 
 export function nodeName(state: CellState, node: NodeId | ''): string {
@@ -197,7 +198,7 @@ export function moduleView(
     memoryAsked: isFinal(module.phase) ? (outcome?.memoryAsked ?? 0) : module.requirement.memory,
     values: outcome?.values ?? {},
     exitCode: outcome?.exitCode ?? null,
-    error: outcome?.error ?? null,
+    error: shownError(outcome?.error),
     tail: outcome?.tail ?? '',
     log: outcome?.log ?? null,
     earlierExecutions: module.executions.length,
@@ -210,8 +211,8 @@ export function moduleView(
     generation: module.generation,
     note:
       open && !isRunFinal(run.phase)
-        ? [module.note, explain(module)].filter((text) => text !== '').join('; ')
-        : module.note,
+        ? [shownNote(module.note), explain(module)].filter((text) => text !== '').join('; ')
+        : shownNote(module.note),
     priority: priorityOf(run.spec, spec),
     limits: modulePolicy(spec).limits,
     copy: hedgeView(state, module),

@@ -1,0 +1,270 @@
+/**
+ * The sentences that the reducer stores in the state: notes, reasons and error messages.
+ *
+ * `stored` is part of the snapshot format and of the state hash, so it must never change. Logs of
+ * released versions have to replay to the same bytes. `shown` is the wording that users see, and
+ * can be improved at any time; it defaults to `stored`. `sentences.ts` fills in and translates both.
+ *
+ * `{name}` is a placeholder. One that is named after a kind (`{note}`, `{reason}`, `{loss}` or
+ * `{error}`) holds another sentence of that kind, which is translated too.
+ */
+
+/** Notes of modules: why a module is in its phase. */
+export const notes = {
+  declined: {
+    stored: 'the node had no room for it',
+    shown: 'requeued because the node ran out of capacity',
+  },
+  released: { stored: 'the node handed it back', shown: 'requeued by its node' },
+  contactLost: { stored: 'lost contact with its node' },
+  fenced: {
+    stored: 'its node lost contact and stopped it',
+    shown: 'stopped by its node, which lost contact with the leader',
+  },
+  nodeLost: { stored: 'node {node} was lost' },
+  nodeLossCounted: {
+    stored: '{note} (loss {losses} of {max})',
+    shown: '{note} (node loss {losses} of {max})',
+  },
+  notRunning: {
+    stored: 'node {node} does not execute it any more',
+    shown: 'node {node} is no longer running it',
+  },
+  reconnected: { stored: 'its node came back', shown: 'its node reconnected' },
+  poisoned: {
+    stored: 'POISON: it is not tried again',
+    shown: 'POISON: the module will not be retried',
+  },
+  retryExcluded: {
+    stored: '{code}: `retry` says not to try again after this',
+    shown: '{code}: not retried, because `retry` excludes this failure',
+  },
+  retrying: {
+    stored: 'attempt {attempt} of {attempts} failed ({code}), next one in {waitMs} ms',
+    shown: 'attempt {attempt} of {attempts} failed ({code}), retrying in {waitMs} ms',
+  },
+  retryingWithMemory: {
+    stored:
+      'attempt {attempt} of {attempts} failed ({code}), next one in {waitMs} ms with {memory} of memory',
+    shown:
+      'attempt {attempt} of {attempts} failed ({code}), retrying in {waitMs} ms with {memory} of memory',
+  },
+  inputMissing: { stored: 'an input could not be fetched' },
+  conditionPending: { stored: 'its `if` is evaluated', shown: 'evaluating its `if` condition' },
+  conditionFalse: { stored: 'its `if` is false' },
+  conditionFalseWithText: { stored: 'its `if` is false: {condition}' },
+  conditionFalseForAll: { stored: 'its `if` is false for each item' },
+  dependencyFailed: { stored: 'needs {module}, which failed' },
+  dependencyEnded: { stored: 'needs {module}, which was {phase}' },
+  dependencyRanAnyway: {
+    stored:
+      'needs {module}, which was executed in spite of a failure or a skipped module before it',
+    shown: 'needs {module}, which ran although an earlier module failed or was skipped',
+  },
+  failFast: { stored: '{module} failed (fail-fast)' },
+  listEmpty: { stored: 'its list is empty', shown: 'its `foreach` list is empty' },
+  runCancelled: { stored: 'the run was cancelled' },
+  runCancelledFor: { stored: 'the run was cancelled: {reason}' },
+  runCancelledAgain: {
+    stored: 'the run was cancelled once more',
+    shown: 'the run was cancelled a second time, which stopped its clean-up',
+  },
+  runFailed: { stored: 'the run failed: {reason}' },
+  cached: {
+    stored: 'cached: its result is that of run {run}',
+    shown: 'cached: reused the result of run {run}',
+  },
+  rebuilding: { stored: 'runs again: {loss}', shown: 'running again because {loss}' },
+  rebuildingItem: {
+    stored: '{item} runs again: {loss}',
+    shown: '{item} is running again because {loss}',
+  },
+  awaitingRebuild: {
+    stored: 'waits for {module}, which runs again',
+    shown: 'waiting for {module}, which is running again',
+  },
+  awaitingWave: {
+    stored: 'an earlier wave is open again',
+    shown: 'waiting for a module of an earlier wave that is running again',
+  },
+  awaitingMergedNode: {
+    stored: 'its node comes over from another cell, and may still execute it',
+    shown: 'waiting for its node to rejoin after a partition; the node may still be running it',
+  },
+  ranElsewhere: {
+    stored: 'executed while the cluster was in two parts',
+    shown: 'ran on the other side of a partition',
+  },
+  ranTwice: {
+    stored: 'executed twice, also on {node}: the cluster was in two parts',
+    shown: 'ran twice during a partition, also on {node}',
+  },
+  succeededElsewhere: {
+    stored: 'succeeded during a partition, while the other side recorded it as {phase}',
+  },
+  succeededElsewhereOn: {
+    stored: 'succeeded on {node} during a partition, while the other side recorded it as {phase}',
+  },
+} as const;
+
+/** Reasons of runs: why a run failed or was cancelled. */
+export const reasons = {
+  cancelled: { stored: 'cancelled' },
+  replaced: { stored: 'replaced by run {run} of group {group}' },
+  overtaken: {
+    stored: 'replaced by run {run} of group {group}, which is newer and started during a partition',
+  },
+  duplicate: {
+    stored: 'the same request is run {run}',
+    shown: 'duplicate of run {run}, which has the same request key',
+  },
+  duplicateRemoved: {
+    stored: 'the same request is run where the rest of the cluster was',
+    shown: 'duplicate of a run on the other side of a partition',
+  },
+  duplicateCancelled: { stored: 'its duplicate was cancelled: {reason}' },
+  removedElsewhere: {
+    stored: 'it ended where the rest of the cluster was, and was removed there',
+    shown: 'it finished on the other side of a partition and was removed there',
+  },
+  lostEffectful: {
+    stored: 'OUTPUT_LOST: {loss}, and {module} is effectful: it is not run again',
+    shown: 'OUTPUT_LOST: {loss}, and {module} cannot run again because it is effectful',
+  },
+  lostTooOften: {
+    stored: 'OUTPUT_LOST: {loss}, for the {times}th time',
+    shown: 'OUTPUT_LOST: {loss} for the {times}th time',
+  },
+  lostDependency: {
+    stored: 'OUTPUT_LOST: {loss}, and {module}, which it needs, was made again and did not succeed',
+    shown: 'OUTPUT_LOST: {loss}, and its dependency {module} did not succeed when it ran again',
+  },
+} as const;
+
+/** Descriptions of lost outputs, which notes and reasons quote. */
+export const losses = {
+  outputLost: {
+    stored: 'output {outputs} of {module} is lost',
+    shown: 'output {outputs} of {module} was lost',
+  },
+  outputLostWith: {
+    stored: 'output {outputs} of {module} ({nodes} had it) is lost',
+    shown: 'output {outputs} of {module} (stored on {nodes}) was lost',
+  },
+  outputsLost: {
+    stored: 'outputs {outputs} of {module} are lost',
+    shown: 'outputs {outputs} of {module} were lost',
+  },
+  outputsLostWith: {
+    stored: 'outputs {outputs} of {module} ({nodes} had them) are lost',
+    shown: 'outputs {outputs} of {module} (stored on {nodes}) were lost',
+  },
+} as const;
+
+/** Messages of errors that the reducer raises. Many also become the note of the module. */
+export const errors = {
+  failed: { stored: '{module} failed' },
+  failedWithCode: { stored: '{module} failed: {code}' },
+  andMore: { stored: '{first}, and {count} more' },
+  noReason: { stored: 'no reason was given' },
+  poison: {
+    stored: '{count} nodes were lost while they executed this module',
+    shown: '{count} nodes were lost while running this module',
+  },
+  timedOut: {
+    stored: 'no result after its timeout of {timeoutMs} ms',
+    shown: 'no result arrived within the timeout of {timeoutMs} ms',
+  },
+  inputsChanged: {
+    stored: 'what it takes was made again while it was executed, and is not the same',
+    shown: 'its inputs were rebuilt while it was running, and have changed',
+  },
+  conditionInvalid: {
+    stored: 'nobody can read the answer',
+    shown: 'the leader sent an invalid result for its `if` condition',
+  },
+  outputNameInvalid: {
+    stored: 'the name of an output has over {max} characters or is not text',
+    shown: 'an output name is longer than {max} characters or is not valid Unicode',
+  },
+  outputInvalid: { stored: 'output {output}: {problem}' },
+  outputTooLarge: {
+    stored: 'output {output} has {bytes} bytes, at most {max} are allowed',
+    shown: 'output {output} is {bytes} bytes; the limit is {max}',
+  },
+  outputsTooLarge: {
+    stored: 'the outputs have {bytes} bytes, at most {max} are allowed',
+    shown: 'the outputs total {bytes} bytes; the limit is {max}',
+  },
+  runOutputsTooLarge: {
+    stored: 'the outputs of this run have more than {max} bytes',
+    shown: 'the outputs of this run exceed the limit of {max} bytes',
+  },
+  fileOutputsMiscounted: {
+    stored: '{reported} outputs with files were reported, {declared} are declared',
+    shown: 'the node reported {reported} file outputs, but the module declares {declared}',
+  },
+  fileOutputMissing: {
+    stored: 'output {output} was not reported',
+    shown: 'the node did not report output {output}',
+  },
+  fileOutputInvalid: {
+    stored: 'what was reported of output {output} cannot be kept',
+    shown: 'the node reported an invalid file reference for output {output}',
+  },
+  digestsInvalid: {
+    stored: 'the digests of output {output} are not those of its files',
+    shown: 'the digests of output {output} do not match its files',
+  },
+  listTooLong: {
+    stored: 'its list has {count} items, at most {max} are allowed',
+    shown: 'its `foreach` list has {count} items; the limit is {max}',
+  },
+  listExceedsCell: {
+    stored: 'its list has {count} items, and live runs would have more than {max} modules',
+    shown:
+      'its `foreach` list has {count} items, which would exceed the limit of {max} modules in all active runs',
+  },
+  listExceedsRun: {
+    stored: 'its list has {count} items, and the run would have more than {max} modules',
+    shown:
+      'its `foreach` list has {count} items, which would exceed the limit of {max} modules in a run',
+  },
+  listChanged: {
+    stored: 'its list had {before} items, and has {count} after it was made again',
+    shown: 'its `foreach` list had {before} items, but has {count} after being rebuilt',
+  },
+  listBroken: {
+    stored: 'its list had {before} items, and cannot be used: {error} after it was made again',
+    shown: 'its `foreach` list had {before} items, but is invalid after being rebuilt: {error}',
+  },
+  listLengthsDiffer: {
+    stored:
+      'its list has {count} items, and had {other} where the cluster was in two parts; some of those were executed',
+    shown:
+      'its `foreach` list has {count} items, but had {other} on the other side of a partition, where some of them ran',
+  },
+  listsDiffer: {
+    stored:
+      'the two sides of a partition computed different lists, and items of the other list were executed',
+  },
+  listMissing: {
+    stored: 'there is no output {output} of {module}: it gave no values',
+    shown: '{module} did not set output {output}, or any other output',
+  },
+  listMissingAmong: {
+    stored: 'there is no output {output} of {module}: it gave {names}',
+    shown: '{module} did not set output {output}; it set {names}',
+  },
+  notList: { stored: 'output {output} of {module} is not a list' },
+  listNotJson: {
+    stored: 'output {output} of {module} is text that is not JSON, and not a list',
+    shown: 'output {output} of {module} must be a JSON list, but is not valid JSON',
+  },
+  listInvalid: { stored: 'output {output} of {module}: {problem}' },
+  matrixNotJson: {
+    stored: 'output {output} of {module} is text that is not JSON, and not a matrix',
+    shown: 'output {output} of {module} must be a JSON matrix, but is not valid JSON',
+  },
+  matrixInvalid: { stored: 'the matrix in output {output} of {module} {problem}' },
+} as const;
