@@ -27,9 +27,8 @@ import {
   type CellState,
   type ModuleRecord,
 } from '../../core/cell/state/state.ts';
-import type { Command, HolderItem, LostItem, ResultItem } from '../../core/cell/spec/types.ts';
+import type { HolderItem, LostItem, ResultItem } from '../../core/cell/spec/types.ts';
 import type { NodeId, RunNumber } from '../../core/lib/ids.ts';
-import type { NodeContext } from '../context.ts';
 import type { Routine } from '../routine.ts';
 import { CheckpointIntake } from './checkpoint-intake.ts';
 import { Confirmations } from './confirmations.ts';

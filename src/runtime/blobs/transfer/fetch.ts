@@ -18,7 +18,6 @@ import {
 } from '../../../protocol/blob-manifest.ts';
 import { DIGEST_BYTES, readCid } from '../../../protocol/cid.ts';
 import { BLOB_CHUNK_BYTES } from '../../../protocol/limits.ts';
-import type { NodeContext } from '../../context.ts';
 import { attempt, run, wait, type Flow } from '../../flow.ts';
 import type { Answered, AskFailure, Asks } from './chunk-requests.ts';
 import { ChunkSet } from './chunk-set.ts';
