@@ -1,6 +1,7 @@
 /**
- * What a node offers to its own process: the HTTP server, the CLI and embedding programs all talk to this. Every node
- * answers every call, by itself when it holds the log, else by asking a node that does.
+ * The API that a node offers within its own process, used by the HTTP server, the CLI and embedding
+ * programs. Any node can serve any call: from its own state if it stores the log, otherwise by
+ * forwarding the call to a node that does.
  */
 import type { Terms } from '../core/cell/state/conditions.ts';
 import type { ModuleWords } from '../records/module.ts';
@@ -24,27 +25,30 @@ import type { LeadLoss } from '../core/plan/explain/loss-text.ts';
 import type { WorkLoss } from '../core/plan/explain/loss.ts';
 import type { EncodedSpec } from '../protocol/spec-codec.ts';
 
-/** The phase of a run or a module, in the words that most programs use. */
+/** The phase of a run or module, simplified to four common values. */
 export type Status = 'pending' | 'running' | 'completed' | 'failed';
 
-/** The phase of a module as users see it. `cached`: it succeeded with a result that was there already. */
+/**
+ * The phase of a module as shown to users. `cached` means that it succeeded by reusing an existing
+ * result.
+ */
 export type ModulePhaseShown = Exclude<ModulePhase, 'expanded'> | 'running' | 'cached';
 
 /** A run without its modules. */
 export interface RunSummary {
   readonly runId: RunId;
-  /** The beginning of `runId`, which is unique within the cell. */
+  /** A prefix of `runId` that is unique within the cell. */
   readonly shortId: string;
   readonly name: string;
   readonly phase: RunPhase;
   readonly status: Status;
-  /** Ms since 1970. */
+  /** When the run was submitted, in Unix milliseconds. */
   readonly submittedAt: number;
-  /** When its first module was claimed, in ms since 1970; 0 before that. */
+  /** When the first module was assigned to a node, in Unix milliseconds; 0 until then. */
   readonly startedAt: number;
-  /** Ms since 1970; 0 before it has ended. */
+  /** When the run finished, in Unix milliseconds; 0 until then. */
   readonly finishedAt: number;
-  /** How many of its modules are in each phase. */
+  /** The number of modules in each phase. */
   readonly modules: {
     readonly total: number;
     readonly succeeded: number;
@@ -55,48 +59,66 @@ export interface RunSummary {
     readonly cancelled: number;
     readonly skipped: number;
   };
-  /** Says why the run did not succeed, or for which other run it waits; '' when it did, or has not ended. */
+  /** Why the run did not succeed, or which other run it is waiting for; otherwise ''. */
   readonly reason: string;
-  /** From 1 to 10; modules of runs with a higher one begin first. */
+  /** The priority, from 1 to 10. Modules of higher-priority runs start first. */
   readonly priority: number;
-  /** Why and since when no more of its modules begin; null when it is not paused. */
+  /** Why and when the run was paused; null if it is not paused. */
   readonly paused: Pause | null;
-  /** The run that this one runs again, '' for none. */
+  /** The run that this run is a rerun of; '' if it is not a rerun. */
   readonly rerunOf: RunId | '';
-  /** Only of runs with `concurrency`. `waitsFor` is the run that has to end first, '' when it is this one's turn. */
+  /**
+   * Set only for runs with `concurrency`. `waitsFor` is the run that must finish first, or '' if
+   * this run may proceed.
+   */
   readonly concurrency?: { readonly group: string; readonly waitsFor: RunId | '' };
 }
 
-/** Which runs are wanted, and how many. */
+/** Filters and pagination for a list of runs. */
 export interface RunListOptions extends ReadOptions {
-  /** Runs, or groups of them, in one answer. */
+  /** The maximum number of runs or groups to return. */
   readonly limit: number;
-  /** The last run of the page before. @default the first page */
+  /**
+   * The last run of the previous page.
+   * @default the first page
+   */
   readonly after?: RunId | '';
   readonly phase?: RunPhase;
   readonly status?: Status;
-  /** Name of the pipeline; `*` stands for any characters. @default any */
+  /**
+   * Filters by pipeline name; `*` matches any characters.
+   * @default any
+   */
   readonly name?: string;
-  /** A part of the name, in upper or lower case, or the beginning of an id. @default any */
+  /**
+   * Filters by a case-insensitive substring of the name, or by a prefix of the run ID.
+   * @default any
+   */
   readonly find?: string;
-  /** Only runs submitted then or later, in ms since 1970. @default all */
+  /**
+   * Excludes runs submitted before this time, in Unix milliseconds.
+   * @default all
+   */
   readonly submittedMin?: number;
-  /** Gives the runs by the name of their pipeline. @default false */
+  /**
+   * Groups the runs by pipeline name.
+   * @default false
+   */
   readonly byName?: boolean;
 }
 
-/** Runs that were looked for, newest first. */
+/** The runs that match a query, newest first. */
 export interface RunList {
-  /** How many there are, on all pages. */
+  /** The number of matching runs across all pages. */
   readonly count: number;
-  /** How many there would be in each phase if none had been asked for. */
+  /** The number of matching runs in each phase, ignoring the phase filter. */
   readonly phases: { readonly [phase in RunPhase]: number };
-  /** A page of them; none when they are given by name. */
+  /** One page of runs; empty if the runs are grouped by name. */
   readonly runs: readonly RunSummary[];
-  /** The last run of this page when more follow, else ''. */
+  /** The last run of this page if more pages follow; otherwise ''. */
   readonly next: RunId | '';
   readonly groupsCount: number;
-  /** The first of them, the one with the newest run first. */
+  /** The first groups, ordered by their most recent run, newest first. */
   readonly groups: readonly RunGroup[];
 }
 
@@ -107,9 +129,9 @@ export interface RunGroup {
   readonly succeeded: number;
   readonly failed: number;
   readonly cancelled: number;
-  /** How long those that succeeded took together, from submission to end. */
+  /** The total duration of the successful runs, each measured from submission to finish. */
   readonly succeededMs: number;
-  /** The newest of them, newest first. */
+  /** The most recent runs, newest first. */
   readonly runs: readonly Pick<
     RunSummary,
     'runId' | 'shortId' | 'phase' | 'submittedAt' | 'startedAt' | 'finishedAt'
@@ -118,63 +140,81 @@ export interface RunGroup {
 
 /** A module of a run, or an item of a module with `foreach`. */
 export interface ModuleView extends ModuleWords, Terms {
-  /** Its name in the pipeline. An item is named after its module, such as `encode[3]`. */
+  /** The module's name in the pipeline. An item is named after its module, such as `encode[3]`. */
   readonly name: string;
   /**
-   * The module with `foreach` that it is an item of, its position in the list, from 0, and what people call it, such as
-   * `linux, 3.10` ('' for files); null when it is no item.
+   * For a `foreach` item: its parent module, its zero-based index and its display name, such as
+   * `linux, 3.10` ('' for files). Null for other modules.
    */
   readonly item: { readonly of: string; readonly index: number; readonly name?: string } | null;
-  /** How many items a module with `foreach` has; null while its list is not known, and for all other modules. */
+  /**
+   * The number of items of a `foreach` module; null until its list is known, and for all other
+   * modules.
+   */
   readonly items: number | null;
   readonly phase: ModulePhaseShown;
   readonly status: Status;
-  /** Names of the modules that have to succeed before it. */
+  /** The names of the modules that must succeed before this one starts. */
   readonly needs: readonly string[];
-  /** Name of the node that it was given to last; '' before the first time. */
+  /** The name of the node that the module was last assigned to; '' if it was never assigned. */
   readonly node: string;
-  /** Peer id of that node; '' before the first time. */
+  /** The peer ID of the node that the module was last assigned to; '' if it was never assigned. */
   readonly nodeId: string;
-  /** Number of the current or last attempt, from 1; 0 before the first. */
+  /** The number of the current or last attempt, starting at 1; 0 before the first attempt. */
   readonly attempt: number;
-  /** Times a node was lost while it executed this module. */
+  /** How many times a node was lost while running this module. */
   readonly losses: number;
-  /** Number of its last execution, which rises with each; 0 before the first. */
+  /**
+   * The fencing token of the last execution, which increases with each execution; 0 before the
+   * first.
+   */
   readonly fence: Fence;
-  /** When it was given to its node, in ms since 1970; 0 before the first time. */
+  /** When the module was assigned to its node, in Unix milliseconds; 0 if it was never assigned. */
   readonly startedAt: number;
   readonly durationMs: number;
-  /** Most memory that its processes had at one time, bytes; 0 when it is not known. Missing when a node of an earlier version answered. */
+  /**
+   * The peak memory usage of the module's processes, in bytes; 0 if unknown. Absent in responses
+   * from older nodes.
+   */
   readonly memoryUsed?: number;
-  /** Bytes that were reserved for it then; while it has not ended what it asks for now, 0 = nothing. */
+  /**
+   * The memory reserved for the module, in bytes, or its current request if it has not finished; 0
+   * for none.
+   */
   readonly memoryAsked?: number;
   /** Output values by name. */
   readonly values: Readonly<Record<string, Json>>;
   readonly exitCode: number | null;
   readonly error: ModuleError | null;
-  /** The end of what it printed, at most 2 KB. */
+  /** The end of the module's log, at most 2 KB. */
   readonly tail: string;
-  /** Everything that it printed; null when that is no more than the tail. */
+  /** A reference to the full log; null if `tail` contains all of it. */
   readonly log: LogRef | null;
-  /** How many executions there were that do not count. `log` gives what they printed, as far as it is kept. */
+  /**
+   * The number of earlier executions whose results were not used. `log` returns their output if it
+   * is still retained.
+   */
   readonly earlierExecutions: number;
-  /** Files that it left, by name of the output. */
+  /** The module's artifacts, by output name. */
   readonly files: Readonly<Record<string, FilesRef>>;
-  /** Nodes that have these files, and whether each can be reached now. */
+  /** The nodes that store the artifacts, and whether each is currently reachable. */
   readonly holders: ReadonlyArray<{
     readonly node: string;
     readonly nodeId: NodeId;
     readonly alive: boolean;
   }>;
-  /** From 1; one more each time that the module runs again because all copies of its files were lost. */
+  /**
+   * Starts at 1 and increases each time the module runs again because all copies of its artifacts
+   * were lost.
+   */
   readonly generation: number;
-  /** Says in words why it is in this phase, where the phase alone does not. */
+  /** A human-readable reason for the current phase, if the phase needs an explanation. */
   readonly note: string;
-  /** Its own priority, else that of its run, from 1 to 10; a higher one begins first. */
+  /** The module's priority, or else its run's, from 1 to 10. Higher priorities start first. */
   readonly priority: number;
-  /** Limits and mutexes that it holds while it runs. A mutex is a limit of 1. */
+  /** The limits and mutexes that the module holds while it runs. A mutex is a limit of 1. */
   readonly limits: readonly Limit[];
-  /** A second execution of a hedged module, beside the first one; null when there is none. */
+  /** The second, concurrent execution of a hedged module; null if there is none. */
   readonly copy: {
     readonly node: string;
     readonly nodeId: NodeId;
@@ -190,17 +230,20 @@ export interface RunView extends RunSummary {
   readonly moduleList: readonly ModuleView[];
 }
 
-/** Why a module is in its phase, and what each node has to do with that. */
+/** Explains why a module is in its current phase, with details for each node. */
 export interface ModuleExplanation extends Explanation {
   readonly runId: RunId;
   readonly shortId: string;
   readonly module: string;
-  /** Of an item what people call it. @default its name */
+  /**
+   * The display name of a `foreach` item.
+   * @default the module name
+   */
   readonly title?: string;
   readonly phase: ModulePhaseShown;
 }
 
-/** Why the ready modules of a run do not run yet, in groups with the same reason. */
+/** Explains why the ready modules of a run have not started, grouped by reason. */
 export interface RunExplanation {
   readonly runId: RunId;
   readonly shortId: string;
@@ -209,33 +252,36 @@ export interface RunExplanation {
   readonly groups: readonly ExplainedGroup[];
 }
 
-/** Why ready modules of all runs do not run yet. */
+/** Explains why ready modules have not started, across all runs. */
 export interface QueueExplanation {
-  /** How many runs have ready modules. */
+  /** The number of runs with ready modules. */
   readonly runs: number;
-  /** How many of them were looked at, the oldest ones. */
+  /** The number of runs that were examined, oldest first. */
   readonly explainedRuns: number;
   /** Modules with the same reason, the largest group first. */
   readonly groups: readonly QueueGroup[];
 }
 
-/** Modules of any runs that wait for the same. */
+/** Modules, from any run, that are waiting for the same reason. */
 export interface QueueGroup {
-  /** What keeps them, in words. */
+  /** A human-readable description of what the modules are waiting for. */
   readonly summary: string;
-  /** Whether no node has what they require, so that somebody has to do something. Missing when an earlier version answered. */
+  /**
+   * Whether no node meets the modules' requirements, so an operator must intervene. Absent in
+   * responses from older nodes.
+   */
   readonly stuck?: boolean;
   readonly count: number;
   readonly runsCount: number;
-  /** The first of the runs, oldest first. */
+  /** The first few affected runs, oldest first. */
   readonly runs: readonly {
     readonly runId: RunId;
     readonly shortId: string;
     readonly name: string;
     readonly count: number;
-    /** Names of the first of its modules. */
+    /** The names of the first few affected modules of the run. */
     readonly modules: readonly string[];
-    /** The same as people call them, where that differs. */
+    /** The display names of `modules`, if they differ. */
     readonly titles?: readonly string[];
   }[];
 }
@@ -248,16 +294,16 @@ export interface PausedRun {
   readonly paused: Pause;
 }
 
-/** A run that waits for another one of its `concurrency` group. */
+/** A run that is waiting for another run in its `concurrency` group. */
 export interface WaitingRun {
   readonly runId: RunId;
   readonly shortId: string;
   readonly name: string;
-  /** For which one. */
+  /** Describes the run that it is waiting for. */
   readonly waits: string;
 }
 
-/** How many modules of one priority are in each phase. */
+/** The number of modules of one priority in each phase. */
 export interface PriorityView {
   readonly priority: number;
   readonly waiting: number;
@@ -265,57 +311,66 @@ export interface PriorityView {
   readonly claimed: number;
 }
 
-/** A limit or mutex that some modules hold now. */
+/** A limit or mutex that is currently held. */
 export interface LimitView {
   readonly key: string;
   /**
-   * How many may hold it, as its holders say: the largest number, if they differ. 0 when the runs of all holders have
-   * ended.
+   * The maximum number of holders. If the holders declare different values, this is the largest; 0
+   * if all their runs have finished.
    */
   readonly max: number;
   readonly held: number;
   readonly holders: readonly {
-    /** '' when the run is gone, though its execution may still have to stop. */
+    /** The holder's run; '' if the run was removed while the execution may still be stopping. */
     readonly runId: RunId | '';
     readonly module: string;
     readonly node: string;
-    /** Run, module, node and duration, in words. */
+    /** A human-readable summary of the run, module, node and duration. */
     readonly text: string;
   }[];
 }
 
 /** The queue of the whole cluster. */
 export interface QueueView {
-  /** Why and since when no more modules begin in the cluster; null when the queue is not paused. */
+  /** Why and when the queue was paused; null if it is not paused. */
   readonly paused: Pause | null;
-  /** How many runs have not ended. */
+  /** The number of unfinished runs. */
   readonly runs: number;
   readonly pausedRunsCount: number;
-  /** The first of them, oldest first. `pausedRunsCount` tells how many there are. */
+  /** The oldest paused runs, oldest first. `pausedRunsCount` is the total. */
   readonly pausedRuns: readonly PausedRun[];
   readonly waitingRunsCount: number;
-  /** The first of them, oldest first. `waitingRunsCount` tells how many there are. */
+  /** The oldest waiting runs, oldest first. `waitingRunsCount` is the total. */
   readonly waitingRuns: readonly WaitingRun[];
   readonly modules: { readonly waiting: number; readonly ready: number; readonly claimed: number };
-  /** The priorities that some module has, highest first. */
+  /** The priorities in use, highest first. */
   readonly priorities: readonly PriorityView[];
-  /** The ready module that has waited longest; null when none is ready. `since` is in ms since 1970. */
+  /**
+   * The ready module that has waited longest; null if none is ready. `since` is in Unix
+   * milliseconds.
+   */
   readonly oldest: {
     readonly runId: RunId;
     readonly shortId: string;
     readonly module: string;
-    /** Of an item, as people call it. */
+    /** The display name, if the module is a `foreach` item. */
     readonly title?: string;
     readonly since: number;
   } | null;
-  /** Cpu slots of all nodes that take part. A drained node counts with what it still executes. */
+  /**
+   * The CPU slots of all participating nodes. A drained node contributes only the slots it is still
+   * using.
+   */
   readonly slots: { readonly total: number; readonly used: number; readonly free: number };
   readonly limitsCount: number;
-  /** The first of the limits and mutexes that are held now, by key. `limitsCount` tells how many there are. */
+  /**
+   * The first few limits and mutexes that are currently held, sorted by key. `limitsCount` is the
+   * total.
+   */
   readonly limits: readonly LimitView[];
 }
 
-/** Options of a write that creates no run. */
+/** Options for a write that does not create a run. */
 export interface WriteOptions {
   /**
    * Identifies the request. Repeating the same operation on the same target with this key, through
@@ -325,76 +380,91 @@ export interface WriteOptions {
   readonly requestKey?: string;
 }
 
-/** Names unreachable nodes that may continue to run work without knowing of a write. */
+/** Lists unreachable nodes that may keep running work because they have not received a write. */
 export interface PartitionWarning {
   readonly nodes: readonly { readonly nodeId: NodeId; readonly name: string }[];
   readonly message: string;
 }
 
-/** The answer to a write. `warning` is set only during a partition. */
+/** The response to a write. `warning` is set only during a partition. */
 export type Warned<T> = T & { readonly warning?: PartitionWarning };
 
-/** The answer to a pause or a resume. `changed` is false when that was so already. */
+/**
+ * The response to a pause or resume. `changed` is false if the target was already in the requested
+ * state.
+ */
 export type Paused<T> = T & { readonly changed: boolean; readonly warning?: PartitionWarning };
 
 /** A row of a replicated table. */
 export interface RowView {
   readonly table: string;
   readonly key: string;
-  /** Tells rows apart that have the same key, because two sides of a partition each created one. */
+  /** Distinguishes rows that share a key because each side of a partition created one. */
   readonly id: string;
-  /** Wall ms; 0 if the row was migrated from a version that did not record it. */
+  /**
+   * When the row was created, in Unix milliseconds; 0 if it was migrated from a version that did
+   * not record this.
+   */
   readonly createdAt: number;
   readonly value: Json;
   /** The values of concurrent edits that lost a merge. The next write clears them. */
   readonly conflicts: readonly Json[];
 }
 
-/** Options of a write to a replicated table. */
+/** Options for a write to a replicated table. */
 export interface RowOptions extends WriteOptions {
-  /** The id of one row, for a key that has several since a merge. */
+  /** Selects one row by ID when a merge has left the key with several rows. */
   readonly row?: string;
 }
 
-/** Something that happened to a run or to one of its modules. */
+/** A change to a run or to one of its modules. */
 export interface RunEvent {
-  /** Rises within the cell. Event streams send it as the id of the event, and go on after it. */
+  /**
+   * Increases with each event within a cell. Event streams use it as the event ID and to resume.
+   */
   readonly sequence: number;
-  /** Ms since 1970. */
+  /** When the event occurred, in Unix milliseconds. */
   readonly at: number;
-  /** `copy`: a second execution of a module began, or one of two ended and the other goes on; `note` says which. */
+  /**
+   * `copy` means that a hedged execution started, or that one of two executions ended while the
+   * other continues; `note` has the details.
+   */
   readonly type: 'run' | 'module' | 'copy';
   readonly runId: RunId;
   readonly runName: string;
   readonly phase: RunPhase | ModulePhaseShown;
-  /** Name of the module; '' when the event is about the run. */
+  /** The module name; '' for run events. */
   readonly module: string;
-  /** Of an item what people call it: `test (linux, 3.10)`. @default its name */
+  /**
+   * The display name of a `foreach` item, such as `test (linux, 3.10)`.
+   * @default the module name
+   */
   readonly title?: string;
   readonly node: string;
   readonly attempt: number;
   readonly fence: Fence;
   readonly durationMs: number;
   readonly note: string;
-  /** Whether an execution has ended that printed something. */
+  /** Whether the event ends an execution that produced log output. */
   readonly printed: boolean;
   /**
-   * How many items a module with `foreach` has just got: `NAME[0]` and on are modules of the run and ready. Null for
-   * all other events.
+   * The number of items that a `foreach` module was just expanded into. The items, `NAME[0]`
+   * onward, are now ready modules of the run. Null for all other events.
    */
   readonly items: number | null;
 }
 
-/** Something that happened to the cluster: to its nodes, to those of them that lead and vote, or to its queue. */
+/** A change to the cluster's nodes, leader, voters or queue. */
 export interface ClusterEvent {
-  /** One order with run events. */
+  /** Shares one sequence with run events. */
   readonly sequence: number;
-  /** Ms since 1970. */
+  /** When the event occurred, in Unix milliseconds. */
   readonly at: number;
   readonly type: 'node' | 'cell' | 'queue';
   /**
-   * Of a node: it `came` to take part, or came back; it `left`, or was `lost`; it gets no new work, or some again. Of the
-   * cell: who `leads` from now on, and all who vote. Of the queue: whether modules begin.
+   * What changed. Node events: `came` (joined or rejoined), `left`, `lost`, `drained` and
+   * `undrained`. Cell events: `leads` (new leader) and `voters` (new set of voters). Queue events:
+   * `paused` and `resumed`.
    */
   readonly change:
     | 'came'
@@ -406,55 +476,61 @@ export interface ClusterEvent {
     | 'voters'
     | 'paused'
     | 'resumed';
-  /** Names of the nodes that it is about; none for the queue. */
+  /** The names of the affected nodes; empty for queue events. */
   readonly nodes: readonly string[];
   readonly nodeIds: readonly NodeId[];
-  /** Why the queue was paused, else ''. */
+  /** The reason for pausing the queue; otherwise ''. */
   readonly note: string;
 }
 
 /**
- * Whether a node can be reached. `suspect`: it was not heard of for a while, or its connection is lost. `draining`:
- * it gets no new work.
+ * The reachability of a node. `suspect`: it has been silent for a while, or its connection was
+ * lost. `draining`: it is assigned no new work.
  */
 export type NodeState = 'alive' | 'suspect' | 'draining' | 'dead';
-/** What a node has to do with the log. `standby`: it keeps one and does not vote. `worker`: it keeps none. */
+/**
+ * A node's role in log replication. A `standby` stores the log but does not vote. A `worker` does
+ * not store the log.
+ */
 export type VoteRole = 'leader' | 'voter' | 'standby' | 'worker';
 
-/** A node of the cluster, as the node that is asked knows it. */
+/** A node of the cluster, as seen by the responding node. */
 export interface NodeView {
   readonly nodeId: NodeId;
   readonly name: string;
   readonly state: NodeState;
   readonly role: VoteRole;
-  /** Whether it is the node that is asked. */
+  /** Whether this is the responding node. */
   readonly self: boolean;
   readonly addresses: readonly string[];
   readonly capabilities: Capabilities;
-  /** Cpu slots that modules reserve on it. */
+  /** The CPU slots reserved by modules on the node. */
   readonly slotsUsed: number;
-  /** Load average over one minute, divided by the number of cores. */
+  /** The one-minute load average divided by the number of cores. */
   readonly load: number;
-  /** Memory in use, in bytes; missing where the version of the node does not tell, as the two below. */
+  /** Memory in use, in bytes. Older nodes do not report this, `diskFree` or `diskTotal`. */
   readonly memoryUsed?: number;
-  /** Room on the disk of its data directory, in bytes. */
+  /** Free space on the disk that holds the data directory, in bytes. */
   readonly diskFree?: number;
   readonly diskTotal?: number;
-  /** How fast it receives files, in bytes a second, as measured when it fetched some; 0 before that. */
+  /** The node's measured download rate for files, in bytes per second; 0 until measured. */
   readonly receiveBytesPerSecond: number;
-  /** For how long nothing was heard of it, in ms. */
+  /** The time since the last message from the node, in milliseconds. */
   readonly lastSeenMs: number;
   readonly version: string;
-  /** What is wrong with it, oldest first. @default nothing */
+  /**
+   * The node's current problems, oldest first.
+   * @default none
+   */
   readonly troubles?: readonly Trouble[];
 }
 
 /**
- * How busy a machine was in the last ten minutes, as the node that is asked heard it. The same position in each list is the
- * same time, the last one is now; null = nothing was heard.
+ * A node's resource usage over the last ten minutes, as observed by the responding node. The arrays
+ * are aligned by time and end with the current sample. Null means that no report was received.
  */
 export interface NodeHistory {
-  /** Time between two positions. */
+  /** The interval between samples. */
   readonly stepMs: number;
   readonly load: readonly (number | null)[];
   readonly slotsUsed: readonly (number | null)[];
@@ -462,17 +538,17 @@ export interface NodeHistory {
   readonly diskFree: readonly (number | null)[];
 }
 
-/** What one node executes now. */
+/** The modules that a node is currently running. */
 export interface NodeWork {
-  /** How many modules there are. */
+  /** The number of running modules. */
   readonly count: number;
-  /** The first of them; what has run longest comes first. */
+  /** The first few running modules, longest-running first. */
   readonly modules: readonly {
     readonly runId: RunId;
     readonly shortId: string;
     readonly run: string;
     readonly module: string;
-    /** Of an item, as people call it. */
+    /** The display name, if the module is a `foreach` item. */
     readonly title?: string;
     readonly attempt: number;
     readonly startedAt: number;
@@ -483,13 +559,18 @@ export interface NodeWork {
 export interface NodeLoss extends LeadLoss, WorkLoss {
   readonly node: string;
   readonly nodeId: NodeId;
-  /** All of it in sentences. */
+  /** The consequences as human-readable sentences. */
   readonly summary: readonly string[];
 }
 
 /**
- * How a node stands to its cell. `seeking`: it knows none. `joining`: it does not take part yet. `member`: it keeps the log.
- * `worker`: it only executes modules. `stalled`: it has not heard of a leader for a while. `damaged`: its log cannot be read.
+ * A node's relationship to its cell.
+ * - `seeking`: it has not found a cell.
+ * - `joining`: it has found a cell but is not participating yet.
+ * - `member`: it stores the log.
+ * - `worker`: it only runs modules.
+ * - `stalled`: it has had no contact with a leader for a while.
+ * - `damaged`: its log cannot be read.
  */
 export type CellPhase =
   | 'seeking'
@@ -500,25 +581,28 @@ export type CellPhase =
   | 'stopping'
   | 'damaged';
 
-/** The cluster, as the node that is asked knows it. */
+/** The state of the cluster, as seen by the responding node. */
 export interface ClusterStatus {
   readonly clusterName: string;
-  /** The node that is asked. */
+  /** The responding node. */
   readonly node: {
     readonly nodeId: NodeId;
     readonly name: string;
     readonly phase: CellPhase;
     readonly version: string;
   };
-  /** When the node last heard a majority, ms since 1970; missing while it does. All that it knows is of then. */
+  /**
+   * Set while the node has no contact with a quorum: the time of the last contact, in Unix
+   * milliseconds. The rest of the status dates from that time.
+   */
   readonly asOf?: number;
   /** '' while the node belongs to no cell. */
   readonly cellId: CellId | '';
-  /** Rises with each election. */
+  /** The Raft term, which increases with each election. */
   readonly term: number;
-  /** Name of the leader, '' when none is known. */
+  /** The leader's name; '' if no leader is known. */
   readonly leader: string;
-  /** Peer id of the leader, '' when none is known. */
+  /** The leader's peer ID; '' if no leader is known. */
   readonly leaderId: NodeId | '';
   readonly voters: readonly {
     readonly nodeId: NodeId;
@@ -530,35 +614,46 @@ export interface ClusterStatus {
     readonly name: string;
     readonly alive: boolean;
   }[];
-  /** Whether a leader is heard that a majority follows, so that runs are accepted. */
+  /** Whether the node is in contact with a leader that has a quorum, so runs can be accepted. */
   readonly quorum: boolean;
-  /** How many more voters can be lost before there is no quorum. */
+  /** How many more voters can fail before quorum is lost. */
   readonly lossesTolerated: number;
-  /** Says in words which machines may be lost, such as `any one may be lost`. */
+  /** A human-readable description of which nodes can fail without losing quorum. */
   readonly advice: string;
-  /** Says what to do to be able to lose more; '' = nothing. */
+  /** Advice on how to tolerate more failures; '' if there is none. */
   readonly safer: string;
-  /** Set while machines out of reach may go on with runs that are here, too. */
+  /**
+   * Set during a partition in which unreachable nodes may be continuing runs that also exist on
+   * this side.
+   */
   readonly apart?: {
     readonly nodes: readonly { readonly nodeId: NodeId; readonly name: string }[];
-    /** Those runs are left to them, until somebody says that they are gone for good. */
+    /**
+     * Whether this side leaves those runs to the unreachable nodes until an operator declares the
+     * nodes permanently lost.
+     */
     readonly yields: boolean;
   };
   /** Merges of this cell with others that are in progress or blocked. @default none */
   readonly merges?: readonly MergeView[];
-  /** Last entry of the log that a majority has. */
+  /** The index of the last log entry stored by a quorum. */
   readonly commitIndex: number;
-  /** Last entry that the state of this node includes. */
+  /** The index of the last log entry applied to this node's state. */
   readonly appliedIndex: number;
-  /** How many nodes there are. */
+  /** The number of nodes in the cluster. */
   readonly nodes: number;
   readonly slots: { readonly total: number; readonly used: number };
   readonly runs: { readonly live: number; readonly finished: number };
-  /** Why and since when no more modules begin, as far as this node knows; null when the queue is not paused. */
+  /**
+   * Why and when the queue was paused, according to this node's state; null if it is not paused.
+   */
   readonly queuePaused: Pause | null;
-  /** What is wrong with nodes, as far as this one knows. @default nothing */
+  /**
+   * The known problems of all nodes.
+   * @default none
+   */
   readonly troubles?: readonly NodeTrouble[];
-  /** Missing until the leader has reported it, and while members of an earlier version take part. */
+  /** Absent until the leader has reported it, and while any member runs an older version. */
   readonly replication?: Replication;
 }
 
@@ -578,7 +673,7 @@ export interface Replication {
 
 /** A merge of two cells, as one of their leaders reports it. */
 export interface MergeView {
-  /** The node that reports it. */
+  /** The node that reported the merge. */
   readonly nodeId: NodeId;
   readonly name: string;
   /** The cell that sends its runs. */
@@ -591,26 +686,32 @@ export interface MergeView {
   readonly runsLeft: number;
   /** Bytes that remain to be sent of the runs in transit. */
   readonly bytesLeft: number;
-  /** Set while it makes no progress. The code is `unreachable`, `waiting`, `upgrade-needed`, `too-large` or `refused`. */
+  /**
+   * Set while the merge is not progressing. The code is `unreachable`, `waiting`, `upgrade-needed`,
+   * `too-large` or `refused`.
+   */
   readonly blocked?: { readonly code: string; readonly text: string };
 }
 
-/** Something that is wrong with a node, with the name of the node. */
+/** A problem of a node, together with the node's ID and name. */
 export interface NodeTrouble extends Trouble {
   readonly nodeId: NodeId;
   readonly name: string;
 }
 
-/** The answer to a submitted run. */
+/** The response to submitting a run. */
 export interface SubmitAnswer {
   readonly runId: RunId;
-  /** The key that was given, or the one that was made up. */
+  /** The request key that was passed, or the generated one. */
   readonly requestKey: string;
-  /** Whether the run was there already, since it had been submitted with the same key. */
+  /** Whether the run already existed because it had been submitted with the same key. */
   readonly duplicate: boolean;
 }
 
-/** How an execution ended. `returned`: its node handed it back. `stopped`: it was cancelled, or another one was quicker. */
+/**
+ * How an execution ended. `returned`: its node requeued the module. `stopped`: it was cancelled, or
+ * another execution finished first.
+ */
 export type ExecutionEndShown =
   | 'running'
   | 'succeeded'
@@ -620,42 +721,45 @@ export type ExecutionEndShown =
   | 'stopped';
 
 /**
- * One execution of a module, with when it was under way, in ms since 1970. 0 = not yet, or not known: what began before all
- * nodes had a version that keeps it has no times.
+ * One execution of a module. Times are in Unix milliseconds; 0 means not reached yet or unknown.
+ * Times are recorded only once all nodes run a version that supports them.
  */
 export interface ExecutionView {
   readonly fence: Fence;
-  /** Number of the attempt. An execution that was lost with its node is not counted, so two may have the same. */
+  /**
+   * The attempt number. An execution lost with its node does not count as an attempt, so two
+   * executions can share a number.
+   */
   readonly attempt: number;
   readonly node: string;
   readonly nodeId: NodeId | '';
   readonly state: ExecutionEndShown;
-  /** Code of its error, '' for none. */
+  /** The error code; '' if there was no error. */
   readonly code: string;
-  /** Since when a node with room could have taken it. */
+  /** When the module became ready to be assigned. */
   readonly readyAt: number;
-  /** When it was given to its node. */
+  /** When the module was assigned to its node. */
   readonly claimedAt: number;
-  /** When the files that it takes were there. */
+  /** When the input files had arrived on the node. */
   readonly filesAt: number;
   readonly beganAt: number;
-  /** When the cluster learned of its end. Copies of what it left had been made by then. */
+  /** When the cluster recorded the end of the execution, after its artifacts were replicated. */
   readonly endedAt: number;
-  /** For how long it ran, by the clock of its node; 0 while it runs, and when its node did not say. */
+  /** The run time measured by the node; 0 while running, or if the node did not report it. */
   readonly durationMs: number;
-  /** As of a module; missing when it is not known. */
+  /** The peak memory usage in bytes, as in `ModuleView`; absent if unknown. */
   readonly memoryUsed?: number;
   readonly memoryAsked?: number;
 }
 
-/** What ran where in the last ten minutes. All times are in ms since 1970. */
+/** The executions on each node over the last ten minutes. All times are in Unix milliseconds. */
 export interface Activity {
   readonly since: number;
   readonly now: number;
   /** Executions that took at least `stepMs`. */
   readonly bars: readonly {
     readonly node: string;
-    /** Short id of the run, its name, and that of the module. */
+    /** The run's short ID. `name` is the run's name, and `module` is the module's name. */
     readonly run: string;
     readonly name: string;
     readonly module: string;
@@ -664,94 +768,122 @@ export interface Activity {
     readonly to: number;
   }[];
   readonly stepMs: number;
-  /** Shorter ones: for how long all that began within `stepMs` after `at` ran together, and how many of them failed. */
+  /**
+   * Shorter executions, aggregated by start time into buckets of `stepMs` that begin at `at`. `ms`
+   * is their total run time, and `failed` is the number that failed.
+   */
   readonly busy: readonly {
     readonly node: string;
     readonly at: number;
     readonly ms: number;
     readonly failed: number;
   }[];
-  /** Who led when, as far as the node that answers has seen it. */
+  /** The periods during which each node was leader, as observed by the responding node. */
   readonly led: readonly { readonly node: string; readonly from: number; readonly to: number }[];
 }
 
-/** What happened to a module, execution by execution. */
+/** The execution history of a module. */
 export interface ModuleExecutions {
   readonly runId: RunId;
   readonly module: string;
-  /** In the order in which they were given to nodes. Of many earlier ones only the newest are kept. */
+  /** The executions in assignment order. If there were many, only the most recent are kept. */
   readonly executions: readonly ExecutionView[];
 }
 
-/** All modules of a run as columns: the same position in each of them is the same module. */
+/**
+ * The modules of a run in columnar form: the same index in each column refers to the same module.
+ */
 export interface RunTable {
-  /** All events up to this one are in it: `events` after it tell the rest. */
+  /** The last event reflected in the table. Apply later events to keep the table current. */
   readonly sequence: number;
   readonly run: RunSummary;
   readonly params: Readonly<Record<string, Json>>;
-  /** Names of the nodes that modules were given to. */
+  /** The names of the nodes that modules were assigned to. */
   readonly nodes: readonly string[];
   readonly modules: {
     readonly name: readonly string[];
     readonly phase: readonly ModulePhaseShown[];
-    /** Position in `nodes` of the node that it was given to last; -1 before the first time. */
+    /**
+     * The index in `nodes` of the node that the module was last assigned to; -1 if it was never
+     * assigned.
+     */
     readonly node: readonly number[];
-    /** Number of the current or last attempt, from 1; 0 before the first. */
+    /** The number of the current or last attempt, starting at 1; 0 before the first attempt. */
     readonly attempt: readonly number[];
-    /** Time from the submission of the run until the module was last given to a node; -1 before the first time. */
+    /**
+     * The time from the run's submission to the module's last assignment; -1 if it was never
+     * assigned.
+     */
     readonly startedAfterMs: readonly number[];
-    /** Duration of the execution whose result is recorded; 0 while there is none. */
+    /** The duration of the execution whose result was recorded; 0 if there is no result yet. */
     readonly durationMs: readonly number[];
     /**
-     * Time from the submission of the run until a node with room could have taken it; -1 while it waits for others. This
-     * column and the next two are missing when a node of an earlier version answered.
+     * The time from the run's submission until the module became ready; -1 while it waits for
+     * dependencies. This column, `filesMs` and `beganMs` are absent in responses from older nodes.
      */
     readonly readyAfterMs?: readonly number[];
-    /** Time from when it was given to its node until its files were there. */
+    /** The time from assignment until the input files had arrived. */
     readonly filesMs?: readonly number[];
-    /** Time from when it was given to its node until it ran. */
+    /** The time from assignment until the module started running. */
     readonly beganMs?: readonly number[];
-    /** Positions of the modules that have to succeed before it. An item has those of the module that it is an item of. */
+    /**
+     * The indexes of the module's dependencies. An item has the dependencies of its parent module.
+     */
     readonly needs: readonly (readonly number[])[];
-    /** Position of the module with `foreach` that it is an item of; -1 when it is no item. */
+    /** The index of an item's parent `foreach` module; -1 for other modules. */
     readonly itemOf: readonly number[];
-    /** Position in `demands`; -1 when any node will do for it, one slot is enough, and it is not effectful. */
+    /**
+     * The index in `demands`; -1 if the module can run on any node, needs one slot and is not
+     * effectful.
+     */
     readonly demand?: readonly number[];
   };
-  /** What items are called, in their order; missing where they have no names, and when a node of an earlier version answered. */
+  /**
+   * The display names of items, in order. Absent if the items have no names, and in responses from
+   * older nodes.
+   */
   readonly itemNames?: readonly {
-    /** Position of the module with `foreach`. */
+    /** The index of the `foreach` module. */
     readonly of: number;
     readonly names: readonly string[];
   }[];
-  /** Of the modules that have an `if` or may fail, by their position; items go with their module unless they are listed. */
+  /**
+   * The conditions of modules that have an `if` or are allowed to fail, by module index. Items
+   * inherit their parent's entry unless they are listed.
+   */
   readonly terms?: readonly (Terms & { readonly module: number })[];
-  /** It was cancelled, and what has `if: always()` is still executed: another cancel ends that, too. */
+  /**
+   * Whether the run was cancelled and is still running its `if: always()` modules. A second cancel
+   * stops those too.
+   */
   readonly cleansUp?: boolean;
-  /** What modules ask of their nodes, as far as it is more than one slot; missing when a node of an earlier version answered. */
+  /**
+   * The requirements of modules that need more than a single slot on any node. Absent in responses
+   * from older nodes.
+   */
   readonly demands?: readonly {
     readonly slots: number;
     readonly effectful: boolean;
-    /** Positions in `nodes` of those that have what it takes; null = all. */
+    /** The indexes in `nodes` of the nodes that meet the requirements; null if all do. */
     readonly nodes: readonly number[] | null;
   }[];
-  /** Executions that do not count, as columns, too: those that failed, were lost, handed back or stopped. */
+  /** Earlier executions that failed or were lost, requeued or stopped, also in columnar form. */
   readonly past?: {
-    /** Position of the module. */
+    /** The module's index. */
     readonly module: readonly number[];
-    /** Position in `nodes`. */
+    /** The index in `nodes`. */
     readonly node: readonly number[];
     readonly state: readonly ExecutionEndShown[];
-    /** Times from the submission of the run, all but `filesMs` and `beganMs`. */
+    /** The columns ending in `AfterMs` are measured from the run's submission. */
     readonly readyAfterMs: readonly number[];
     readonly startedAfterMs: readonly number[];
     readonly filesMs: readonly number[];
     readonly beganMs: readonly number[];
     readonly endedAfterMs: readonly number[];
   };
-  /** The first modules that failed for good, with the end of what they printed. */
+  /** The first few modules that failed permanently, with the end of their logs. */
   readonly failures: readonly {
-    /** Position of the module. */
+    /** The module's index. */
     readonly module: number;
     readonly exitCode: number | null;
     readonly error: ModuleError | null;
@@ -760,33 +892,39 @@ export interface RunTable {
   }[];
 }
 
-/** How far a run has come. */
+/** The progress of a run. */
 export interface RunProgress {
   readonly runId: RunId;
-  /** Time until it ends, worked out from earlier runs and from what its modules say; null when that is not known. */
+  /**
+   * The remaining time, estimated from earlier runs and from the modules' progress reports; null if
+   * unknown.
+   */
   readonly etaMs: number | null;
-  /** The modules that are executed now. */
+  /** The modules that are currently running. */
   readonly modules: readonly {
     readonly module: string;
-    /** Share that is done, 0 to 1, as the module says; null when it does not. */
+    /** The progress reported by the module, from 0 to 1; null if it reports none. */
     readonly fraction: number | null;
     readonly message: string;
     readonly etaMs: number | null;
-    /** When the files that it takes were there, and when it began, in ms since 1970; 0 while they are fetched. Missing when a node of an earlier version answered. */
+    /**
+     * When the input files arrived (`filesAt`) and when the module started (`beganAt`), in Unix
+     * milliseconds; 0 while the inputs are being fetched. Absent in responses from older nodes.
+     */
     readonly filesAt?: number;
     readonly beganAt?: number;
   }[];
 }
 
-/** A place in what a module printed: an execution, and the offset of the next byte that is wanted. */
+/** A position in a module's log: an execution and the offset of the next byte to read. */
 export interface LogPosition {
   readonly fence: Fence;
   readonly offset: number;
 }
 
-/** A piece of what a module printed, or what there is to know about it. */
+/** An event in a module's log stream: output, or information about the stream. */
 export type LogEvent =
-  /** An execution begins: what follows was printed by it. */
+  /** Marks the start of an execution. The output that follows belongs to it. */
   | {
       readonly type: 'execution';
       readonly fence: Fence;
@@ -794,12 +932,15 @@ export type LogEvent =
       readonly node: string;
       readonly nodeId: NodeId;
       readonly running: boolean;
-      /** Where in its output what follows begins, when the last lines were asked for. @default 0 */
+      /**
+       * The offset at which the following output starts, if `tail` was requested.
+       * @default 0
+       */
       readonly from?: number;
-      /** Error code of one that is known to have failed. */
+      /** The error code, if the execution is known to have failed. */
       readonly code?: string;
     }
-  /** A piece of the output. `next` is the offset of the piece after it. Text is never cut within a character. */
+  /** A piece of output. `next` is the offset of the next piece. Pieces never split a character. */
   | {
       readonly type: 'output';
       readonly fence: Fence;
@@ -809,8 +950,8 @@ export type LogEvent =
       readonly bytes: Uint8Array;
     }
   /**
-   * The rest of what an execution printed is missing. `node`: it was lost with its node. `dropped`: the execution was
-   * stopped or handed back. `silent`: its node does not answer now.
+   * The rest of an execution's output is unavailable. `node`: it was lost with its node. `dropped`:
+   * the execution was stopped or requeued. `silent`: the node is not responding.
    */
   | {
       readonly type: 'lost';
@@ -819,72 +960,94 @@ export type LogEvent =
       readonly node: string;
       readonly why: 'node' | 'dropped' | 'silent';
     }
-  /** Everything that was printed so far has been given. Told once for each execution. */
+  /** All output so far has been delivered. Sent once per execution. */
   | { readonly type: 'idle' }
-  /** Nothing more comes. `final`: the module has ended. */
+  /** The stream has ended. `final` is true if the module has finished. */
   | { readonly type: 'end'; readonly phase: ModulePhaseShown; readonly final: boolean };
 
-/** Which output of a module is wanted. */
+/** Options for reading a module's log. */
 export interface LogOptions {
-  /** Whether to wait for more output until the module has ended. @default false */
+  /**
+   * Whether to keep streaming output until the module finishes.
+   * @default false
+   */
   readonly follow?: boolean;
-  /** The attempt whose output is wanted. @default all that are kept */
+  /**
+   * Returns only the output of this attempt.
+   * @default all retained attempts
+   */
   readonly attempt?: number;
-  /** Where an earlier reader stopped. @default the beginning */
+  /**
+   * The position to resume from.
+   * @default the beginning
+   */
   readonly after?: LogPosition;
-  /** Nothing from there on is wanted. Not together with `follow`. @default the end */
+  /**
+   * The position to stop at, exclusive. Cannot be combined with `follow`.
+   * @default the end
+   */
   readonly before?: LogPosition;
-  /** Of what is there already only the last lines, as many as this, and at most 1 MiB. @default all */
+  /**
+   * Returns only this many lines from the end of the existing output, up to 1 MiB.
+   * @default all
+   */
   readonly tail?: number;
   readonly signal?: AbortSignal;
 }
 
-/** How new an answer has to be. */
+/** Options for a read. */
 export interface ReadOptions {
   /**
-   * `local`: what this node knows, which may be a moment old, and costs nothing. `strong`: what is true now, which takes a
-   * round trip to the leader and a majority. @default 'local'
+   * `local` reads this node's state, which is fast but may be slightly stale. `strong` returns the
+   * current state, at the cost of a round trip to the leader and a quorum.
+   * @default 'local'
    */
   readonly consistency?: 'local' | 'strong';
   readonly signal?: AbortSignal;
 }
 
-/** Folders that later runs find by their key. */
+/** A dependency cache: directories that later runs restore by key. */
 export interface CacheView {
   readonly key: string;
-  /** Where it can be used, and its paths: `linux/x64: node_modules`. */
+  /** The platform and paths of the cache, such as `linux/x64: node_modules`. */
   readonly about: string;
-  /** As it is stored, bytes. */
+  /** The stored size in bytes. */
   readonly size: number;
-  /** Wall ms. */
+  /** When the cache was saved, in Unix milliseconds. */
   readonly keptAt: number;
-  /** Names of the nodes that have it. */
+  /** The names of the nodes that store the cache. */
   readonly nodes: readonly string[];
 }
 
 /**
- * The calls that every node answers. They fail with a SkeinError: RUN_NOT_FOUND, MODULE_NOT_FOUND, NO_LEADER,
- * NO_QUORUM, LIMIT_EXCEEDED, KEY_EXPIRED, REQUEST_KEY_USED, REQUEST_TOO_LARGE.
+ * The operations available on every node. They fail with a SkeinError, such as RUN_NOT_FOUND,
+ * MODULE_NOT_FOUND, NO_LEADER, NO_QUORUM, LIMIT_EXCEEDED, KEY_EXPIRED, REQUEST_KEY_USED or
+ * REQUEST_TOO_LARGE.
  */
 export interface NodeApi {
-  /** The cluster, as this node knows it. */
+  /** Returns the state of the cluster, as seen by this node. */
   status(): ClusterStatus;
-  /** Of when its answers are, ms since 1970; undefined while the node hears a majority: then they are of now. */
+  /**
+   * Returns when this node's state was last known to be current, in Unix milliseconds, or undefined
+   * while the node is in contact with a quorum.
+   */
   asOf(): number | undefined;
-  /** All nodes of the cluster, as this node knows them. */
+  /** Returns all nodes of the cluster, as seen by this node. */
   nodes(): NodeView[];
   /**
-   * Submits a run. Resolves when a majority has recorded it.
-   * @param options.requestKey names the request: repeat it with the same key, and there is still only one run.
+   * Submits a run. Resolves once a quorum has stored it.
+   * @param options.requestKey An idempotency key: repeating the request with the same key does not
+   * create a second run.
    */
   submit(
     spec: RunSpec | EncodedSpec,
     options?: { readonly requestKey?: string; readonly signal?: AbortSignal },
   ): Promise<SubmitAnswer>;
   /**
-   * Runs a finished run again, as a new one.
-   * @param options.failedOnly takes over what succeeded, and executes only the rest.
-   * @param options.modules does so, too, but executes these modules and all that need them, whether they succeeded or not.
+   * Starts a new run from a finished one.
+   * @param options.failedOnly Reuses the results of successful modules and runs only the rest.
+   * @param options.modules Like `failedOnly`, but also reruns these modules and their dependents,
+   * even if they succeeded.
    * @throws SkeinError RUN_LIVE, RUN_SUCCEEDED, RUN_SPEC_GONE
    */
   rerun(
@@ -897,42 +1060,62 @@ export interface NodeApi {
     },
   ): Promise<SubmitAnswer>;
   /**
-   * Forgets a finished run on all nodes, with what is known of its modules.
+   * Deletes a finished run and its module records from all nodes.
    * @throws SkeinError RUN_LIVE
    */
   remove(run: string): Promise<RunSummary>;
-  /** A repeated request returns only the id, because nothing else is known of a removed run. */
+  /** A repeated request returns only the run ID, because the rest of the run has been deleted. */
   remove(run: string, options: WriteOptions): Promise<RunSummary | Pick<RunSummary, 'runId'>>;
-  /** Ends a run, with the modules that it executes. */
+  /** Cancels a run and stops its running modules. */
   cancel(run: string, reason?: string, options?: WriteOptions): Promise<Warned<RunSummary>>;
-  /** All runs that are known, newest first. */
+  /** Lists all retained runs, newest first. */
   runs(
     options?: ReadOptions & { readonly limit?: number; readonly phase?: RunPhase },
   ): Promise<RunSummary[]>;
-  /** Runs that are looked for, a page at a time or by pipeline, newest first. */
+  /** Searches runs, newest first, either one page at a time or grouped by pipeline. */
   runList(options: RunListOptions): Promise<RunList>;
-  /** A run without its modules. @param run id, unique prefix, or `latest`. */
+  /**
+   * Returns a run without its modules.
+   * @param run A run ID, a unique prefix or `latest`.
+   */
   summary(run: string, options?: ReadOptions): Promise<RunSummary>;
-  /** A run with its modules. @param run id, unique prefix, or `latest`. */
+  /**
+   * Returns a run with its modules.
+   * @param run A run ID, a unique prefix or `latest`.
+   */
   run(run: string, options?: ReadOptions): Promise<RunView>;
   /**
-   * What a run was submitted as. @param run id, unique prefix, or `latest`.
-   * @throws SkeinError RUN_SPEC_GONE when it ended long ago, or is too large to be kept
+   * Returns the specification that a run was submitted with.
+   * @param run A run ID, a unique prefix or `latest`.
+   * @throws SkeinError RUN_SPEC_GONE if the run finished long ago or its specification is too large
+   * to retain.
    */
   spec(run: string, options?: ReadOptions): Promise<RunSpec>;
-  /** One module of a run. @param module name or unique beginning of it. */
+  /**
+   * Returns one module of a run.
+   * @param module A module name or a unique prefix.
+   */
   moduleOf(run: string, module: string, options?: ReadOptions): Promise<ModuleView>;
-  /** What ran on which node in the last ten minutes, of all runs, and who led. */
+  /**
+   * Returns the executions of all runs on each node, and the leaders, over the last ten minutes.
+   */
   activity(signal?: AbortSignal): Promise<Activity>;
-  /** When each execution of a module was under way, where, and how it ended. @param module name or unique beginning of it. */
+  /**
+   * Returns when and where each execution of a module ran, and how it ended.
+   * @param module A module name or a unique prefix.
+   */
   executions(run: string, module: string, signal?: AbortSignal): Promise<ModuleExecutions>;
-  /** All modules of a run as columns, without their results. @param run id or unique prefix. */
+  /**
+   * Returns all modules of a run in columnar form, without their results.
+   * @param run A run ID or a unique prefix.
+   */
   table(run: string, options?: ReadOptions): Promise<RunTable>;
   /**
-   * Calls `listener` for each event of one run (or of all when `run` is ''), starting after `afterSequence` as far back
-   * as the node still holds them; undefined = from now on. Resubscribes by itself when nodes are lost; after a gap the
-   * events of the present state are given again with a rising sequence.
-   * @returns ends the subscription.
+   * Calls `listener` for each event of a run, or of all runs if `run` is ''. Events after
+   * `afterSequence` are replayed as far as the node still has them; pass undefined for new events
+   * only. The subscription survives node failures. After a gap, events describing the current state
+   * are sent again with higher sequence numbers.
+   * @returns A function that unsubscribes.
    */
   watch(
     run: string,
@@ -940,68 +1123,105 @@ export interface NodeApi {
     listener: (event: RunEvent) => void,
   ): () => void;
   /**
-   * As `watch`, with several events at once. All who follow the same run get the same lists, so that what is made of a list
-   * can be kept for the others. An empty list says that this was all so far.
+   * Like `watch`, but delivers events in batches. All followers of a run receive the same array
+   * objects, so work derived from a batch can be cached. An empty batch means that the listener has
+   * caught up.
    */
   follow(
     run: string,
     afterSequence: number | undefined,
     listener: (events: readonly RunEvent[]) => void,
   ): () => void;
-  /** As `follow` of all runs, with what happens to the cluster in the same order. */
+  /** Like `follow` for all runs, with cluster events interleaved in sequence order. */
   followAll(
     afterSequence: number | undefined,
     listener: (events: readonly (RunEvent | ClusterEvent)[]) => void,
   ): () => void;
-  /** Resolves when the run has ended, however it did. */
+  /** Resolves when the run has finished, whatever its outcome. */
   wait(run: string, signal?: AbortSignal): Promise<RunView>;
-  /** Lets no more modules of a run begin until `resume`; what is under way goes on. @throws SkeinError RUN_FINAL */
+  /**
+   * Stops starting new modules of a run until `resume` is called. Running modules continue.
+   * @throws SkeinError RUN_FINAL
+   */
   pause(run: string, reason?: string, options?: WriteOptions): Promise<Paused<RunSummary>>;
-  /** Ends a `pause`. @throws SkeinError RUN_FINAL */
+  /**
+   * Resumes a paused run.
+   * @throws SkeinError RUN_FINAL
+   */
   resume(run: string, options?: WriteOptions): Promise<Paused<RunSummary>>;
-  /** What waits and what runs in the whole cluster. @param options.consistency 'strong' by default. */
+  /**
+   * Returns a summary of the waiting and running work in the cluster.
+   * @param options.consistency Defaults to 'strong'.
+   */
   queue(options?: ReadOptions): Promise<QueueView>;
-  /** Lets no more modules begin in the whole cluster until `resumeQueue`; what is under way goes on. */
+  /**
+   * Stops starting new modules anywhere in the cluster until `resumeQueue` is called. Running
+   * modules continue.
+   */
   pauseQueue(reason?: string, options?: WriteOptions): Promise<Paused<QueueView>>;
-  /** Ends a `pauseQueue`. */
+  /** Resumes scheduling after `pauseQueue`. */
   resumeQueue(options?: WriteOptions): Promise<Paused<QueueView>>;
-  /** How far a run has come, as the leader has heard within the last seconds. */
+  /**
+   * Returns a run's progress, based on the reports that the leader received in the last few
+   * seconds.
+   */
   progress(run: string, signal?: AbortSignal): Promise<RunProgress>;
   /**
-   * What a module printed, execution by execution, in pieces as they are asked for.
-   * @param module name or unique beginning of it.
+   * Streams a module's log, one execution after another. Output is read only as fast as it is
+   * consumed.
+   * @param module A module name or a unique prefix.
    */
   log(run: string, module: string, options?: LogOptions): AsyncIterable<LogEvent>;
-  /** Why a module is not running, for every node at once. @param module name or unique beginning of it. */
+  /**
+   * Explains why a module is not running, with a reason for each node.
+   * @param module A module name or a unique prefix.
+   */
   explain(run: string, module: string, signal?: AbortSignal): Promise<ModuleExplanation>;
-  /** Why the ready modules of a run do not run yet. */
+  /** Explains why the ready modules of a run have not started. */
   explainRun(run: string, signal?: AbortSignal): Promise<RunExplanation>;
-  /** Why the ready modules of all runs do not run yet. */
+  /** Explains why ready modules have not started, across all runs. */
   explainQueue(signal?: AbortSignal): Promise<QueueExplanation>;
-  /** What a node executes now. @param node name, peer id or unique prefix. */
+  /**
+   * Returns the modules that a node is currently running.
+   * @param node A node name, a peer ID or a unique prefix.
+   */
   nodeWork(node: string, options?: ReadOptions): Promise<NodeWork>;
-  /** How busy a machine was in the last ten minutes. @param node name, peer id or unique prefix. */
+  /**
+   * Returns a node's resource usage over the last ten minutes.
+   * @param node A node name, a peer ID or a unique prefix.
+   */
   nodeHistory(node: string): NodeHistory;
-  /** What would happen if a node were lost now. @param node name, peer id or unique prefix. */
+  /**
+   * Predicts what would happen if a node failed now.
+   * @param node A node name, a peer ID or a unique prefix.
+   */
   nodeLoss(node: string, options?: ReadOptions): Promise<NodeLoss>;
-  /** What runs keep for later ones by key, on all nodes that answer; newest first. */
+  /** Lists the dependency caches on all responding nodes, newest first. */
   caches(): Promise<readonly CacheView[]>;
-  /** Removes what was kept under these keys until now, also where a node is away. @returns what there was. */
+  /**
+   * Deletes the caches saved so far under these keys. Copies on offline nodes are invalidated too.
+   * @returns The deleted caches.
+   */
   removeCaches(keys: readonly string[]): Promise<readonly CacheView[]>;
-  /** Gives a node no new work, or gives it some again. @param node name, peer id or unique prefix. */
+  /**
+   * Stops (`on`) or resumes assigning new work to a node.
+   * @param node A node name, a peer ID or a unique prefix.
+   */
   drain(node: string, on: boolean, options?: WriteOptions): Promise<void>;
   /**
-   * Says that a node which is out of reach is off, so that what only one may execute need not wait for it.
-   * @param node name, peer id or unique prefix. @param by who has seen it.
+   * Confirms that an unreachable node is powered off (manual fencing), so its exclusive modules can
+   * run elsewhere.
+   * @param node A node name, a peer ID or a unique prefix.
+   * @param by The person who confirmed it.
    */
   vouch(node: string, by: string, options?: WriteOptions): Promise<void>;
-  /** Goes on with all runs without those who are out of reach: somebody says that they are gone for good. */
+  /** Declares the unreachable nodes permanently lost and continues all runs without them. */
   recoverCluster(options?: WriteOptions): Promise<void>;
   /** Returns the warning that applies to a write accepted now, or undefined if there is no partition. */
   partitionWarning?(): PartitionWarning | undefined;
   /**
    * Lists the rows of a replicated table, sorted by key.
-   * @param options.consistency 'strong' by default.
+   * @param options.consistency Defaults to 'strong'.
    * @throws SkeinError REQUEST_INVALID, VERSION_MISMATCH
    */
   listRows?(table: string, options?: ReadOptions): Promise<RowView[]>;
@@ -1012,8 +1232,8 @@ export interface NodeApi {
   /** Deletes the rows of a key, if it has any, and returns those that remain. */
   deleteRows?(table: string, key: string, options?: RowOptions): Promise<RowView[]>;
   /**
-   * Takes this node out of the cluster, and stops it when its modules have ended.
-   * @param options.now does not wait for them, and hands them back to be executed elsewhere.
+   * Removes this node from the cluster and stops it once its modules have finished.
+   * @param options.now Requeues the running modules instead of waiting for them.
    */
   leave(options?: { readonly now?: boolean }): Promise<void>;
 }

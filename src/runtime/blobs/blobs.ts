@@ -1,4 +1,4 @@
-/** The blobs of one node: which are here, which are being fetched, and the messages about both. */
+/** Tracks the blobs that a node stores or is fetching, and dispatches blob messages. */
 import type { BlobRef } from '../../core/cell/spec/files.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import { SkeinError } from '../../errors.ts';
@@ -25,7 +25,7 @@ import { Wishes, type FetchDone, type Memory, type Urgency } from './transfer/wa
 export type { FetchDone, Urgency };
 
 const TICK_MS = 250;
-/** How many blobs are marked as used in one go, after the clock was set. */
+/** How many blobs have their last-use time updated per tick after a wall clock change. */
 const TOUCHED_AT_ONCE = 500;
 
 export class Blobs implements LocalBlobs {
@@ -33,53 +33,59 @@ export class Blobs implements LocalBlobs {
   readonly #store: BlobStore;
   readonly #asks: Asks;
   readonly #server: BlobServer;
-  /** Requests to other nodes to keep copies. */
+  /** Sends requests for other nodes to store copies. */
   readonly requests: CopyRequests;
   readonly #keeper: Keeper;
-  /** Requests to other nodes to report which blobs they have. */
+  /** Sends requests for other nodes to report which blobs they have. */
   readonly inventories: InventoryRequests;
   readonly #inventory: Inventory;
   readonly repairRate = new RateLimit(REPAIR_BYTES_PER_SECOND);
-  /** Blobs that are being fetched for a repair and for nothing else. */
+  /** Blobs that are being fetched only for a repair. */
   readonly #repairing = new Set<Cid>();
-  /** How many blobs were removed since this process started, and how many of them had not expired. */
+  /**
+   * `removals` counts the blobs removed since the process started; `losses` counts those that had
+   * not expired.
+   */
   removals = 0;
   losses = 0;
   readonly #here = new Map<Cid, StoredBlob>();
   readonly #packs: Packs;
   readonly #wishes: Wishes;
   readonly #verifier: Verifier;
-  /** Blobs that were stored anew while they were being verified. */
+  /** Blobs that were stored again while they were being verified. */
   readonly #renewed = new Set<Cid>();
   /**
-   * Blobs that were damaged or taken away and did not come back. The housekeeper forgets those that
-   * nobody needs.
+   * Blobs whose files were corrupt or deleted and have not been restored. The housekeeper drops
+   * entries that are no longer needed.
    */
   readonly lost = new Set<Cid>();
-  /** Blobs that are compared without their seal, and who waits until that is over. */
+  /** Unsealed blobs that are being verified, with the callbacks waiting for each result. */
   readonly #comparing = new Map<Cid, ((error?: Error) => void)[]>();
   /**
-   * How many times a blob was pinned. The housekeeper judges all blobs again when it has changed,
-   * since a pinned list keeps its files, too.
+   * Counts pin operations. When it changes, the housekeeper re-evaluates all blobs, because pinning
+   * a file list also protects its files.
    */
   pinned = 0;
   #ticking = false;
   #bytes = 0;
   /**
-   * When this process started, by the clock of this machine, moved along when that is set. Blobs
-   * that were used later than this were used by this process.
+   * The wall time at which this process started, adjusted when the clock is changed. A later
+   * last-use time was set by this process.
    */
   #startedWall: number;
-  /** Makes room on the disk. The housekeeper puts itself here. */
+  /** Frees disk space. The housekeeper replaces this default. */
   room: BlobRoom = {
     make: (_bytes, _written, done) => done(),
     squeeze: (_bytes, done) => done(false),
     spare: (done) => done(Infinity),
   };
-  /** Adds to the error of a failed download which offline nodes have the blob. The runtime sets it. */
+  /**
+   * Extends a download error with the offline nodes that store the blob. The runtime replaces this
+   * default.
+   */
   explain = (error: Error, done: (error: Error) => void): void => done(error);
 
-  /** @param bytesPerSecond most bytes of blobs that this node sends in a second; 0 = no limit. */
+  /** @param bytesPerSecond The node's upload rate limit for blobs; 0 means unlimited. */
   constructor(context: NodeContext, store: BlobStore, bytesPerSecond: number) {
     this.#context = context;
     this.#store = store;
@@ -126,14 +132,14 @@ export class Blobs implements LocalBlobs {
       rate: new RateLimit(bytesPerSecond),
       send: this.#send,
       size: (cid, chunk, repair) => this.#sizeWith(cid, chunk, repair),
-      // Somebody took the file away, or damaged it. It is verified and then forgotten, so that
-      // others are not told again that it is here.
+      // The file was deleted or corrupted. Verification drops it from the index, so the node stops
+      // advertising it to peers.
       unread: (cid) => this.verify(cid, () => undefined),
       manifest: (cid) => this.#wishes.fetchOf(cid)?.manifest,
     });
   }
 
-  /** Reads which blobs are on the disk. */
+  /** Loads the index of blobs from disk. */
   start(): void {
     for (const blob of this.#store.list()) this.#keepInMind(blob);
     this.#context.onStop(() =>
@@ -141,7 +147,7 @@ export class Blobs implements LocalBlobs {
     );
   }
 
-  /** How fast this node receives blobs, as measured; 0 until a large one has come. */
+  /** The measured download rate; 0 until a large blob has been received. */
   get receiveBytesPerSecond(): number {
     return this.#asks.rate.bytesPerSecond;
   }
@@ -150,27 +156,27 @@ export class Blobs implements LocalBlobs {
     return this.#server.sentBytes;
   }
 
-  /** All blobs that are here, the least recently used first. */
+  /** Returns all local blobs, least recently used first. */
   list(): StoredBlob[] {
     return [...this.#here.values()].toSorted((a, b) => a.usedAt - b.usedAt);
   }
 
-  /** Size of all blobs that are here. */
+  /** The total size of all local blobs. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** The fetches that are under way. */
+  /** Returns the fetches in progress. */
   fetches(): Iterable<Fetch> {
     return this.#wishes.fetches();
   }
 
-  /** Whether the blob is being read and compared. */
+  /** Whether the blob is being checked against its digests. */
   isVerifying(cid: Cid): boolean {
     return this.#verifier.isVerifying(cid);
   }
 
-  /** Copies that other nodes asked for and that the log may not know yet. */
+  /** Returns copies requested by other nodes that may not be recorded in the log yet. */
   unrecorded(): Iterable<BlobRef> {
     return this.#keeper.unrecorded();
   }
@@ -195,7 +201,10 @@ export class Blobs implements LocalBlobs {
     return this.#here.get(cid);
   }
 
-  /** How much there is of a blob that is here or being fetched. Its size is 0 while it is not known. */
+  /**
+   * Returns how much of a stored or partly fetched blob is present. The size is 0 until it is
+   * known.
+   */
   progress(cid: Cid): BlobProgress | undefined {
     const blob = this.#here.get(cid);
     if (blob !== undefined) return { size: blob.size, bytesHere: blob.size, whole: true };
@@ -204,7 +213,7 @@ export class Blobs implements LocalBlobs {
     return { size, bytesHere, whole: false };
   }
 
-  /** Takes in a blob that is complete in the store. */
+  /** Registers a blob that has been completely written to the store. */
   added(cid: Cid, size: number): void {
     this.#repairing.delete(cid);
     this.#arrived(cid, size);
@@ -213,7 +222,7 @@ export class Blobs implements LocalBlobs {
   #arrived(cid: Cid, size: number): void {
     const before = this.#here.get(cid);
     if (this.#verifier.isVerifying(cid)) this.#renewed.add(cid);
-    // The store has marked a new file as used already.
+    // The store already sets the last-use time of a new file.
     if (before !== undefined) this.#store.touch(cid);
     this.#keepInMind({
       cid,
@@ -225,9 +234,9 @@ export class Blobs implements LocalBlobs {
   }
 
   /**
-   * Sees to it that the blob is here. A file that somebody wrote to since it was stored is compared
-   * with its digests first, and fetched anew if it is damaged.
-   * @returns takes the wish back. What has arrived stays for the next time.
+   * Ensures that the blob is stored locally. A file that was modified after it was stored is
+   * verified first, and fetched again if it is corrupt.
+   * @returns A function that cancels the request. Data already received is kept for the next fetch.
    */
   fetch(
     cid: Cid,
@@ -241,10 +250,10 @@ export class Blobs implements LocalBlobs {
   }
 
   /**
-   * Fetches a second copy of a blob whose run ended `ageMs` ago. The copy counts as last used then,
-   * and reading the original does not count as a use, so a repair changes neither when files expire
-   * nor the order in which they are evicted.
-   * @returns cancels the fetch.
+   * Fetches a second copy of a blob whose run finished `ageMs` ago. The copy's last-use time is
+   * backdated by that age, and reading the original does not count as a use, so a repair affects
+   * neither expiry nor eviction order.
+   * @returns A function that cancels the fetch.
    */
   fetchForRepair(
     cid: Cid,
@@ -275,7 +284,10 @@ export class Blobs implements LocalBlobs {
     };
   }
 
-  /** Limits the rate of repairs of large blobs. `Inventory` limits those of a single chunk. */
+  /**
+   * Reserves memory for a chunk, and rate-limits repairs of large blobs. `Inventory` rate-limits
+   * single-chunk blobs.
+   */
   #takeChunk(cid: Cid, bytes: number, memory: Memory): boolean {
     if (!memory.take(bytes)) return false;
     if (!this.#repairing.has(cid) || readCid(cid)?.kind === 'raw') return true;
@@ -284,7 +296,10 @@ export class Blobs implements LocalBlobs {
     return false;
   }
 
-  /** Reports whether the blob is here, unchanged and durable. This does not count as a use. */
+  /**
+   * Reports whether the blob is stored locally, unmodified and durable. This does not count as a
+   * use.
+   */
   confirm(cid: Cid, done: (intact: boolean) => void): void {
     if (!this.#here.has(cid)) return done(false);
     this.#intact(cid, (intact) => {
@@ -331,7 +346,7 @@ export class Blobs implements LocalBlobs {
           0,
         );
       else if (intact) done(undefined, blob.size);
-      // The blob was damaged, and may have been stored anew meanwhile, so this begins again.
+      // The blob was corrupt, but may have been stored again in the meantime, so start over.
       else giveUp = this.#fetch(cid, done, urgency, holders);
     });
     return () => giveUp();
@@ -344,10 +359,10 @@ export class Blobs implements LocalBlobs {
   }
 
   /**
-   * Calls back with whether the file is as it was stored, and compares it with its digests if that
-   * is not certain.
-   * @param looks how often it was compared for this reader so far: somebody may go on writing to
-   * it.
+   * Reports whether the file is unchanged since it was stored. If its seal does not prove that, the
+   * file is checked against its digests.
+   * @param looks The number of checks made for this caller so far. It is bounded because another
+   * process may keep modifying the file.
    */
   #intact(cid: Cid, done: VerifyDone, looks = 0): void {
     this.#store.sealed(cid, (seal) => {
@@ -356,8 +371,8 @@ export class Blobs implements LocalBlobs {
         error === undefined ? this.#intact(cid, done, looks) : done(false, error);
       const comparing = this.#comparing.get(cid);
       if (!this.#here.has(cid)) done(false);
-      // Somebody else is comparing it. After that the seal is looked at again, since a later write
-      // breaks it.
+      // A check is already in progress. Examine the seal again afterwards, because a later write
+      // would break it.
       else if (comparing !== undefined) comparing.push(again);
       else if (this.isVerifying(cid)) this.verify(cid, (_fits, error) => again(error));
       else if (seal === 'whole') done(true);
@@ -379,8 +394,8 @@ export class Blobs implements LocalBlobs {
   }
 
   /**
-   * Compares a file that has lost its seal. Only one comparison runs at a time: a second one would
-   * take the seal off in the middle of the first, and hide what was written since.
+   * Verifies a file whose seal is broken. Only one check runs at a time: a second one would remove
+   * the seal during the first and hide any writes made in between.
    */
   #compare(cid: Cid, done: (error?: Error) => void): void {
     const waiting = [done];
@@ -389,8 +404,8 @@ export class Blobs implements LocalBlobs {
       this.#comparing.delete(cid);
       for (const each of waiting) each(error);
     };
-    // Without its seal the blob is not trusted by anybody, nor by the next process, and later
-    // writes are noticed.
+    // While unsealed, the blob is not trusted, even after a restart, and further writes can be
+    // detected.
     this.#store.unseal(cid, () =>
       this.verify(cid, (fits, error) => {
         if (fits)
@@ -400,10 +415,7 @@ export class Blobs implements LocalBlobs {
     );
   }
 
-  /**
-   * Reads a blob that is here into memory and compares it with its digests. Meant for lists of
-   * files.
-   */
+  /** Reads a local blob into memory and verifies its digests. Intended for file lists. */
   readWhole(cid: Cid, done: (error: Error | undefined, bytes?: Uint8Array) => void): void {
     const blob = this.#here.get(cid);
     if (blob === undefined)
@@ -426,7 +438,10 @@ export class Blobs implements LocalBlobs {
     });
   }
 
-  /** @param expired its retention is over, so the leader need not look for a missing copy. */
+  /**
+   * @param expired Whether the blob's retention has ended, in which case the leader need not
+   * replace the copy.
+   */
   remove(cid: Cid, done: (error?: Error) => void, expired = false): void {
     this.removals++;
     if (!expired) this.losses++;
@@ -434,7 +449,7 @@ export class Blobs implements LocalBlobs {
     this.#store.remove(cid, done);
   }
 
-  /** Pins a blob, so that it stays until it is unpinned or removed by hand; or unpins it. */
+  /** Pins or unpins a blob. A pinned blob is kept until it is unpinned or removed manually. */
   pin(cid: Cid, on: boolean, done: (error?: Error) => void): void {
     if (on) this.pinned++;
     this.#store.pin(cid, on, (error) => {
@@ -444,7 +459,7 @@ export class Blobs implements LocalBlobs {
     });
   }
 
-  /** Compares a blob that is here with all its digests, and removes it when it is damaged. */
+  /** Checks a local blob against all its digests, and removes it if it is corrupt. */
   verify(cid: Cid, done: VerifyDone): void {
     const blob = this.#here.get(cid);
     if (blob === undefined) return done(false);
@@ -453,7 +468,7 @@ export class Blobs implements LocalBlobs {
       const now = this.#here.get(cid);
       if (fits || error !== undefined || now === undefined)
         return tell(fits && now !== undefined, error);
-      // The file was replaced while it was read, so what did not fit may have been the old one.
+      // The file was replaced during the check, so the mismatch may have come from the old file.
       if (renewed) return again(now);
       this.#context.note(
         'error',
@@ -465,7 +480,7 @@ export class Blobs implements LocalBlobs {
     });
   }
 
-  /** Stops holding a blob whose file is damaged or gone. A pinned one is fetched again. */
+  /** Drops a blob whose file is corrupt or missing. A pinned blob is fetched again. */
   discard({ cid, pinned }: StoredBlob, done: () => void): void {
     this.lost.add(cid);
     this.remove(cid, () => {
@@ -474,7 +489,7 @@ export class Blobs implements LocalBlobs {
     });
   }
 
-  /** Fetches a pinned blob again that was damaged and removed. */
+  /** Refetches a pinned blob that was removed because it was corrupt. */
   #bringBack(cid: Cid): void {
     const done: FetchDone = (error) => {
       if (error === undefined) this.pin(cid, true, () => undefined);
@@ -554,7 +569,7 @@ export class Blobs implements LocalBlobs {
       this.#send(from, { type: 'have', cid, size: progress.size, chunks: progress.have.toBytes() });
   }
 
-  /** Verifies a blob, since another node got wrong bytes of it from here. */
+  /** Verifies a blob after a peer reported receiving corrupt data for it from this node. */
   #doubted(from: NodeId, cid: Cid): void {
     if (!this.#here.has(cid) || this.#verifier.isVerifying(cid)) return;
     this.#context.note(
@@ -587,8 +602,8 @@ export class Blobs implements LocalBlobs {
   }
 
   /**
-   * Corrects when blobs were used, after the clock of this machine was set. Those that this process
-   * used would seem older than they are otherwise.
+   * Updates last-use times after the wall clock was set forward. Otherwise blobs used by this
+   * process would appear older than they are.
    */
   clockSet(byMs: number): void {
     const since = this.#startedWall;
@@ -605,7 +620,7 @@ export class Blobs implements LocalBlobs {
     touchSome();
   }
 
-  /** Looks after fetches at regular intervals, as long as any blob is wanted. */
+  /** Schedules the next periodic check of the fetches, as long as any blob is requested. */
   #tickLater(): void {
     if (this.#wishes.size === 0) this.#asks.rest();
     if (this.#ticking || this.#wishes.size === 0) return;
@@ -620,7 +635,7 @@ export class Blobs implements LocalBlobs {
 
   #used(blob: StoredBlob): void {
     const usedAt = this.#context.ports.clock.wall();
-    // Times are kept to about a minute, which spares the disk.
+    // Last-use times have a resolution of about a minute, to reduce disk writes.
     if (usedAt - blob.usedAt < recentMsOf(this.#context) / 10) return;
     this.#here.set(blob.cid, { ...blob, usedAt });
     this.#store.touch(blob.cid);

@@ -1,6 +1,6 @@
 /**
- * Asks other nodes to keep copies, and reports whether they did. A request is repeated until it is
- * answered. It is given up when its node is not connected or makes no progress.
+ * Asks other nodes to store copies of blobs and reports the outcome. A request is resent until it
+ * is answered, and abandoned if the node disconnects or makes no progress.
  */
 import type { BlobRef } from '../../core/cell/spec/files.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
@@ -10,19 +10,19 @@ import type { Routine } from '../routine.ts';
 import { COPY_ANSWER_MS, COPY_ASK_AGAIN_MS, COPY_STALL_MS } from './limits.ts';
 
 /**
- * `whole`: the node has all of it, synced. `full`: it has no room. `missing`: it found nobody who
- * has it. `silent`: it is not connected, or makes no progress.
+ * The outcome of a copy request. `whole`: the node has synced everything to disk. `full`: it has no
+ * space. `missing`: it found no source. `silent`: it is disconnected or makes no progress.
  */
 export type CopyEnd = 'whole' | 'full' | 'missing' | 'silent';
 
 export interface CopyRequest {
   readonly node: NodeId;
   readonly refs: readonly BlobRef[];
-  /** Nodes that should have the files. */
+  /** Nodes that are expected to have the files. */
   readonly holders: readonly NodeId[];
-  /** Whether the node must compare its files with their digests instead of trusting its disk. */
+  /** Whether the node must verify the digests of files that it already has. */
   readonly check: boolean;
-  /** Whether somebody waits for the copy. */
+  /** Whether other work is blocked on the copy. */
   readonly urgent: boolean;
   readonly done: (end: CopyEnd) => void;
 }
@@ -30,8 +30,8 @@ export interface CopyRequest {
 interface Open {
   readonly request: CopyRequest;
   /**
-   * Blobs that the node has not confirmed yet. The value tells whether a blob is a list, whose
-   * files are wanted with it.
+   * Blobs that the node has not confirmed yet. The value is true for a file list, whose files must
+   * be copied too.
    */
   readonly waiting: Map<Cid, boolean>;
   readonly bytes: Map<Cid, number>;
@@ -53,7 +53,10 @@ export class CopyRequests {
     );
   }
 
-  /** @returns takes the request back. What has arrived at the node stays there. */
+  /**
+   * Sends a copy request.
+   * @returns A function that cancels the request. Data already copied stays on the node.
+   */
   ask(request: CopyRequest): () => void {
     const now = this.#context.now();
     const open: Open = {
@@ -76,8 +79,7 @@ export class CopyRequests {
     { cid, tree, check, state, bytesHere }: Extract<BlobMessage, { type: 'kept' }>,
   ): void {
     for (const open of this.#open) {
-      // An answer only counts for the same question: with the same check, and with or without the
-      // files of a list.
+      // A response applies only to a request with the same `check` and `tree` flags.
       if (
         open.request.node !== from ||
         open.request.check !== check ||
@@ -114,7 +116,10 @@ export class CopyRequests {
     if (this.#open.delete(open)) open.request.done(end);
   }
 
-  /** @returns whether anything is still open. */
+  /**
+   * Resends or times out open requests.
+   * @returns Whether any request is still open.
+   */
   #repeat(): boolean {
     const now = this.#context.now();
     for (const open of this.#open) {

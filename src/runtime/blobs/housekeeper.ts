@@ -1,6 +1,7 @@
 /**
- * Keeps the blobs of a node within their room: removes what no run needs any more, and makes room for what comes. Which
- * blobs are needed only the cell knows: when it cannot be asked, nothing is removed.
+ * Keeps a node's blobs within their quota: removes blobs that no run needs and frees space for
+ * incoming ones. Only the cell's state shows which blobs are needed, so nothing is removed while
+ * the leader is unreachable.
  */
 import { mutant } from '../../core/lib/mutants.ts';
 import { sizeText } from '../../core/lib/size-text.ts';
@@ -29,25 +30,25 @@ export interface HousekeeperInit extends StandingsInit {
 }
 
 export interface Sweep {
-  /** Whether to tell only what would be removed. */
+  /** Whether to only report what would be removed. */
   readonly dryRun: boolean;
-  /** Bytes to be freed besides what has expired. */
+  /** The number of bytes to free, by evicting unexpired blobs if necessary. */
   readonly bytes: number;
 }
 
 export interface SweepReport {
   readonly removed: readonly Victim[];
-  /** Size of the removed blobs and parts. */
+  /** The total size of the removed blobs and partial downloads. */
   readonly bytes: number;
-  /** How many parts of blobs that nobody fetches any more were removed. */
+  /** The number of abandoned partial downloads that were removed. */
   readonly parts: number;
-  /** Whether as many bytes were freed as was asked for. */
+  /** Whether the requested number of bytes was freed. */
   readonly enough: boolean;
 }
 
 /**
- * `pinned`: a user wants it kept. `live`: a run that has not ended refers to it. `kept`: it has not
- * expired. `expired`: the next sweep removes it.
+ * The retention status of a blob. `pinned`: a user pinned it. `live`: an unfinished run refers to
+ * it. `kept`: it has not expired. `expired`: the next sweep will remove it.
  */
 export type StandingWord = 'pinned' | 'live' | 'kept' | 'expired';
 
@@ -56,19 +57,22 @@ export type SweepDone = (error: Error | undefined, report?: SweepReport) => void
 interface Room {
   readonly at: number;
   readonly quotaBytes: number;
-  /** Free room on the disk, without the share that is left to others. */
+  /** Free disk space, excluding the share reserved for other uses. */
   readonly freeBytes: number;
 }
 
 export class Housekeeper {
   readonly #init: HousekeeperInit;
   #room: Room | undefined;
-  /** Sweeps that wait until the present one is over. */
+  /** Sweeps waiting for the current one to finish. */
   readonly #queue: (() => void)[] = [];
   #sweeping = false;
-  /** Wall ms before which no blob expires. */
+  /** The earliest wall time at which a blob can expire, in milliseconds. */
   #expiryAt = 0;
-  /** The last refusal. Until its time is over, requests for as much or more are refused at once. */
+  /**
+   * The last request that failed for lack of space. Until `until`, requests of at least that size
+   * fail immediately.
+   */
   #refused:
     | { readonly bytes: number; readonly until: number; readonly error: SkeinError }
     | undefined;
@@ -95,7 +99,7 @@ export class Housekeeper {
     );
   }
 
-  /** Removes blobs that have expired, and more when the quota is exceeded. */
+  /** Removes expired blobs, and evicts more if the quota is exceeded. */
   tidy(): void {
     run(this.#tidy());
   }
@@ -115,17 +119,17 @@ export class Housekeeper {
     else yield* this.#dropParts(false);
   }
 
-  /** Looks anew when the next blob expires, since the wall clock was set. */
+  /** Discards the cached expiry time after a wall clock change. */
   clockSet(): void {
     this.#expiryAt = 0;
   }
 
-  // ── Room ───────────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Disk space ──
 
   /**
-   * Calls back when there is room for so many more bytes, after removing blobs if necessary.
-   * @param written bytes of the same blob that are on the disk already.
-   * @param done gets BLOB_DISK_FULL when there is no room and none can be made.
+   * Calls back once there is space for `bytes` more bytes, evicting blobs if necessary.
+   * @param written The bytes of the same blob that are already on disk.
+   * @param done Receives BLOB_DISK_FULL if not enough space can be freed.
    */
   makeRoom(bytes: number, written: number, done: (error?: SkeinError) => void): void {
     run(this.#makeRoom(bytes, written), { done });
@@ -157,8 +161,8 @@ export class Housekeeper {
   }
 
   /**
-   * A repair stays below the level that an eviction frees down to. So it neither causes an eviction
-   * nor brings back what the last one removed.
+   * Returns the space available for repairs. Repairs stay below the level that eviction frees down
+   * to, so they neither trigger an eviction nor restore what the last one removed.
    */
   *#spare(): Flow<number> {
     yield* this.#lookAtRoom();
@@ -170,8 +174,8 @@ export class Housekeeper {
   }
 
   /**
-   * Frees room after the disk refused a write, whatever it says of its free room. @param done gets
-   * whether anything was freed.
+   * Frees space after a write failed with a full disk, regardless of the reported free space.
+   * @param done Receives whether anything was freed.
    */
   #squeeze(bytes: number, done: (freed: boolean) => void): void {
     this.sweep({ dryRun: false, bytes }, (error, report) =>
@@ -198,7 +202,7 @@ export class Housekeeper {
     );
   }
 
-  /** @returns how many bytes are missing; 0 or less when there is room. */
+  /** Returns how many bytes must be freed; 0 or less if there is enough space. */
   #missing(bytes: number, written: number): number {
     const room = this.#room!;
     let size = 0;
@@ -213,13 +217,12 @@ export class Housekeeper {
     );
   }
 
-  /** Asks the disk how much room there is. Goes no further once the node has stopped. */
+  /** Measures the free disk space. The flow is never resumed if the node has stopped. */
   *#lookAtRoom(): Flow {
     const { context, store, quota } = this.#init;
     const disk = yield* wait<DiskRoom>((done) =>
       store.room((error, room) => {
-        // Without an answer any amount of room is assumed: the disk itself refuses what it cannot
-        // take.
+        // If the query fails, assume unlimited space: the disk will reject writes that do not fit.
         const unknown = { free: Infinity, total: Infinity };
         if (!context.stopped) done(error === undefined && room !== undefined ? room : unknown);
       }),
@@ -240,12 +243,12 @@ export class Housekeeper {
     );
   }
 
-  /** Tells for each blob here whether it is needed or pinned. */
+  /** Reports whether each local blob is needed or pinned. */
   standings(done: (error: Error | undefined, standings?: readonly Standing[]) => void): void {
     run(standingsOf(this.#init), { done: errorFirst(done) });
   }
 
-  /** The word by which users are told what will become of a blob. */
+  /** Returns the retention status of a blob as shown to users. */
   wordOf(standing: Standing): StandingWord {
     if (standing.blob.pinned) return 'pinned';
     if (isPinned(standing)) return 'live';
@@ -254,7 +257,7 @@ export class Housekeeper {
       : 'expired';
   }
 
-  /** Runs sweeps one after the other, so that each sees what the one before it left. */
+  /** Runs sweeps one at a time, so that each sees the result of the previous one. */
   *#alone<T>(sweep: () => Flow<T>): Flow<T> {
     if (this.#sweeping) yield* wait((done) => this.#queue.push(done));
     this.#sweeping = true;
@@ -289,7 +292,10 @@ export class Housekeeper {
     return done;
   }
 
-  /** @param freed how much of `bytes` was freed already. */
+  /**
+   * Selects the blobs to remove.
+   * @param freed The part of `bytes` that has already been freed.
+   */
   #choose(standings: readonly Standing[], bytes: number, freed: number): readonly Victim[] {
     const { context } = this.#init;
     const judged = mutant(context.init, 'needs-ignored')
@@ -304,9 +310,9 @@ export class Housekeeper {
   }
 
   /**
-   * Removes the chosen blobs, unless they were used meanwhile. It stops when another blob has been
-   * pinned, since all have to be judged again then.
-   * @param pinned the count of pinned blobs when these were chosen.
+   * Removes the selected blobs, except those used since the selection. Stops if any blob is pinned
+   * in the meantime, because the selection may then be wrong.
+   * @param pinned The pin counter at the time of the selection.
    */
   *#remove(chosen: readonly Victim[], pinned: number): Flow<readonly Victim[]> {
     const { blobs, context } = this.#init;
@@ -314,7 +320,7 @@ export class Housekeeper {
     for (const victim of chosen) {
       if (blobs.pinned !== pinned) break;
       const { cid, usedAt } = victim.blob;
-      // A blob that was used since it was judged is judged again the next time.
+      // The blob was used after it was selected, so leave it for the next sweep to evaluate.
       if (blobs.get(cid)?.usedAt !== usedAt) {
         yield* wait((done) => context.defer(done));
         continue;
@@ -331,7 +337,7 @@ export class Housekeeper {
     return removed;
   }
 
-  /** @returns when the next blob expires. Those that arrive later expire later. */
+  /** Returns when the next blob expires. Blobs that arrive later cannot expire sooner. */
   #nextExpiry(standings: readonly Standing[]): number {
     const { context, retentionMs } = this.#init;
     const now = context.ports.clock.wall();
@@ -343,10 +349,7 @@ export class Housekeeper {
     return next;
   }
 
-  /**
-   * Removes parts of blobs that nobody fetches any more. @returns how many they were, and their
-   * size.
-   */
+  /** Removes abandoned partial downloads, and returns their number and total size. */
   *#dropParts(dryRun: boolean): Flow<{ readonly count: number; readonly bytes: number }> {
     const { context, store, blobs } = this.#init;
     const parts = yield* attempt<readonly StoredPart[]>((done) => store.parts(done));

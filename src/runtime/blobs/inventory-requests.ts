@@ -1,6 +1,6 @@
 /**
- * Asks other nodes which blobs they have, or to fetch those that they lack. A request is repeated
- * until its final answer arrives, and fails when the node is silent or makes no progress.
+ * Asks other nodes which blobs they have, or to fetch the ones they lack. A request is resent until
+ * the final response arrives, and fails if the node is unresponsive or makes no progress.
  */
 import type { BlobRef } from '../../core/cell/spec/files.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
@@ -15,13 +15,16 @@ export type InventoryRequest = Extract<BlobMessage, { type: 'inventory' }>;
 export type InventoryReply = Extract<BlobMessage, { type: 'inventoryReply' }>;
 export type InventoryBlob = InventoryRequest['blobs'][number];
 
-/** What a node has of the blobs that it was asked about, and what more it could take. */
+/** A node's inventory: which of the queried blobs it has, and how much more it can store. */
 export interface Stock extends Pick<InventoryReply, 'spareBytes' | 'retentionMs'> {
-  /** The blobs that are complete and durable there, by `keyOf`. */
+  /** The blobs that are complete and durable on the node, keyed by `keyOf`. */
   readonly has: ReadonlySet<string>;
 }
 
-/** The same CID may be both a plain file and a list, which is complete only with its files. */
+/**
+ * Returns the inventory key of a blob. The same CID can be both a plain file and a file list, which
+ * is complete only with all its files.
+ */
 export function keyOf({ cid, tree }: BlobRef): string {
   return tree ? `${cid}/` : cid;
 }
@@ -58,8 +61,9 @@ export class InventoryRequests {
   }
 
   /**
-   * @param source the node from which missing blobs are fetched first; '' fetches nothing.
-   * @returns undefined when the node did not answer.
+   * Queries a node's inventory.
+   * @param source The preferred node to fetch missing blobs from; '' fetches nothing.
+   * @returns Undefined if the node did not respond.
    */
   *ask(
     node: NodeId,
@@ -79,13 +83,13 @@ export class InventoryRequests {
     }
   }
 
-  /** @returns those of the blobs that no connected node reports to have. */
+  /** Returns the blobs that no connected node reports having. */
   *unseen(cids: readonly Cid[]): Flow<readonly Cid[]> {
     const unseen = new Set(cids);
     const blobs = cids.map((cid) => ({ cid, tree: false, size: 0, ageMs: 0 }));
     const peers = cids.length === 0 ? [] : this.#context.ports.transport.peers();
     let left = peers.length;
-    // A slow node is not waited for once the others have all blobs between them.
+    // Stop waiting for slow nodes as soon as every blob has been found.
     if (left > 0)
       yield* wait((done) => {
         for (const peer of peers)
@@ -143,7 +147,10 @@ export class InventoryRequests {
     if (this.#pending.delete(request.id)) done(reply);
   }
 
-  /** @returns whether any request is still pending. */
+  /**
+   * Resends or times out pending requests.
+   * @returns Whether any request is still pending.
+   */
   #repeat(): boolean {
     const now = this.#context.now();
     for (const pending of this.#pending.values()) {

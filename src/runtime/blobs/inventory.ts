@@ -1,6 +1,7 @@
 /**
- * Answers which blobs are complete and durable on this node. When the request names a source, the
- * missing ones are fetched first: at a limited rate, and only into space that is free.
+ * Answers inventory requests with the blobs that are complete and durable on this node. If a
+ * request names a source, missing blobs are fetched first, at a limited rate and only into free
+ * space.
  */
 import type { BlobFile } from '../../core/cell/spec/types.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
@@ -24,9 +25,9 @@ interface Job {
   askedAt: number;
   /** Counts finished steps, so that the sender sees progress. */
   steps: number;
-  /** Groups of blobs that could not be fetched. */
+  /** The number of blob groups that could not be fetched. */
   failures: number;
-  /** Fetches in progress. Calling the function cancels one. */
+  /** The cancel function of each fetch in progress. */
   readonly fetching: Map<Cid, () => void>;
 }
 
@@ -38,8 +39,8 @@ export class Inventory {
   readonly #jobs = new Map<string, Job>();
   readonly #expiry: Routine;
   /**
-   * Lists whose files were all found intact, and those files. Thousands of runs may share most of
-   * their source files, which are checked once this way.
+   * File lists whose files were all found intact, and those files. Thousands of runs may share most
+   * of their source files, and this cache avoids checking them repeatedly.
    */
   #cache = { lists: new Set<Cid>(), files: new Set<Cid>(), removals: 0, until: 0 };
 
@@ -88,7 +89,10 @@ export class Inventory {
     return progress;
   }
 
-  /** @returns whether any job is left. */
+  /**
+   * Cancels jobs whose sender stopped repeating the request.
+   * @returns Whether any job is left.
+   */
   #dropAbandoned(): boolean {
     for (const [key, { askedAt, fetching }] of this.#jobs) {
       if (this.#context.now() - askedAt < 2 * COPY_ANSWER_MS) continue;
@@ -150,7 +154,7 @@ export class Inventory {
   *#fetchMissing(job: Job, blobs: readonly InventoryBlob[], source: NodeId): Flow {
     const retentionMs = retentionMsOf(this.#context);
     const wanted = blobs.filter(({ ageMs }) => isWithinRetention(ageMs, retentionMs));
-    // The size of a list is that of its files, which are counted when they are fetched.
+    // The size of a file list is the size of its files, which is counted when they are fetched.
     const roots = wanted.map((blob) => (blob.tree ? { ...blob, size: 0 } : blob));
     yield* this.#fetchInGroups(job, roots, source);
     for (const { cid, tree, ageMs } of wanted) {
@@ -163,7 +167,7 @@ export class Inventory {
     }
   }
 
-  /** Fetches small blobs together, so that they come in packs, and large ones alone. */
+  /** Fetches small blobs in groups, so that they arrive in packs, and large blobs individually. */
   *#fetchInGroups(job: Job, blobs: readonly Missing[], source: NodeId): Flow {
     const group = new Map<Cid, Missing>();
     let bytes = 0;
@@ -182,7 +186,7 @@ export class Inventory {
 
   *#fetchGroup(job: Job, group: readonly Missing[], bytes: number, source: NodeId): Flow {
     if (group.length === 0 || job.failures >= REPAIR_FAILURES_MAX) return;
-    // A blob of several chunks is limited chunk by chunk while it is fetched.
+    // A multi-chunk blob is rate-limited per chunk while it is fetched.
     if (bytes <= BLOB_CHUNK_BYTES) yield* this.#throttle(bytes);
     if ((yield* this.#spareBytes()) < Math.max(1, bytes)) return;
     const errors = yield* all(group.map((blob) => this.#fetch(job, blob, source)));
@@ -207,7 +211,10 @@ export class Inventory {
   }
 }
 
-/** Space and retention may be unlimited, which a message cannot say. */
+/**
+ * Clamps a value to a safe integer. Space and retention can be infinite, which messages cannot
+ * encode.
+ */
 function wholeNumber(value: number): number {
   return Math.floor(Math.min(Math.max(0, value), Number.MAX_SAFE_INTEGER));
 }

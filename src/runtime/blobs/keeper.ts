@@ -1,7 +1,7 @@
 /**
- * Keeps copies for other nodes. A node that asks for one is told when all of it is here and synced,
- * how far it has come, or why it cannot be had. Nothing is remembered afterwards: whoever is in
- * doubt asks again.
+ * Stores copies of blobs at the request of other nodes. The response reports that the copy is
+ * complete and synced, how far it has progressed, or why it failed. Requests are not persisted, so
+ * a requester that is unsure sends its request again.
  */
 import type { BlobRef } from '../../core/cell/spec/files.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
@@ -22,16 +22,17 @@ interface Keeping {
   urgency: Urgency;
   holders: readonly NodeId[];
   readonly askers: Set<NodeId>;
-  /** Blobs that are not here yet, oldest first. */
+  /** Blobs that have not arrived yet, oldest first. */
   open: ReadonlySet<Cid>;
-  /** What to do when all of these are here. */
+  /** Called when all blobs in `open` have arrived. */
   next: () => void;
   giveUp: () => void;
   bytesDone: number;
 }
 
 /**
- * Most blobs whose progress is added up for an answer. No more than these are fetched at a time.
+ * The maximum number of blobs whose progress is summed for a response. No more than this are
+ * fetched at once.
  */
 const SUMMED_MAX = 128;
 
@@ -39,13 +40,12 @@ export class Keeper {
   readonly #context: NodeContext;
   readonly #blobs: Pick<LocalBlobs, 'fetch' | 'get' | 'progress' | 'readWhole' | 'verify'>;
   /**
-   * Copies that are being made, by what was asked. A request that wants the files compared is
-   * another one than a request that does not.
+   * Copies in progress, by request. Requests with and without verification are tracked separately.
    */
   readonly #keeping = new Map<string, Keeping>();
   /**
-   * Copies that are complete, and that the log may not know yet. They count as needed until this
-   * time (monotonic ms).
+   * Completed copies that may not be recorded in the log yet. They are protected from removal until
+   * `until` (monotonic ms).
    */
   readonly #recent = new Map<string, { readonly ref: BlobRef; readonly until: number }>();
 
@@ -84,8 +84,8 @@ export class Keeper {
   }
 
   /**
-   * Blobs that are needed though the log does not say so yet: copies that are being made, and those
-   * that were made a short while ago.
+   * Yields blobs that are needed but not yet recorded in the log: copies in progress and recently
+   * completed ones.
    */
   *unrecorded(): Generator<BlobRef> {
     for (const {
@@ -105,8 +105,8 @@ export class Keeper {
   }
 
   /**
-   * Hurries with a copy that nobody waited for until now. The missing blobs are wished for again as
-   * urgent, before the earlier wishes are taken back.
+   * Upgrades a background copy to urgent. The missing blobs are requested again before the earlier
+   * requests are cancelled, so their fetches continue.
    */
   #hurry(keeping: Keeping, holders: readonly NodeId[]): void {
     if (keeping.urgency === 'waited') return;
@@ -153,10 +153,7 @@ export class Keeper {
     if (lives()) keeping.giveUp = giveUp;
   }
 
-  /**
-   * Compares a blob that is here with its digests first. A damaged one is removed by that, and
-   * fetched like any other.
-   */
+  /** Like `fetch`, but verifies a local copy first. A corrupt copy is removed and fetched again. */
   #checkedFetch(...[cid, done, options]: Parameters<LocalBlobs['fetch']>): () => void {
     if (this.#blobs.get(cid) === undefined) return this.#blobs.fetch(cid, done, options);
     let giveUp: (() => void) | undefined;

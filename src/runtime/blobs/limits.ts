@@ -1,217 +1,261 @@
-/** Bounds of blobs in transit. */
+/** Limits and timeouts for transferring, replicating and evicting blobs. */
 import { BLOB_CHUNK_BYTES } from '../../protocol/limits.ts';
 
-/** Chunks asked of one holder at a time, for one blob. */
+/** The maximum number of concurrent chunk requests to one holder for one blob. */
 export const CHUNKS_PER_HOLDER = 2;
-/** What another node said to be fetching is left to it for so long. */
+/**
+ * How long a chunk that another peer is fetching is not requested from a node with the full blob.
+ */
 export const TAKEN_MS = 15_000;
-/** Wrong chunks from one holder before it is asked no more for this blob. */
+/** After this many corrupt chunks, a holder is no longer used for the blob. */
 export const DAMAGED_CHUNKS_MAX = 3;
-/** Answers in a row that one holder failed to give (gone, busy, stalled) before it is asked no more for this blob. */
+/**
+ * After this many consecutive failed requests (gone, busy, stalled), a holder is no longer used for
+ * the blob.
+ */
 export const FAULTS_MAX = 8;
-/** Blobs fetched at a time; others wait. */
+/** The maximum number of blobs fetched concurrently. The rest are queued. */
 export const FETCHES_MAX = 64;
-/** Places among FETCHES_MAX that are kept free for blobs that somebody waits for. */
+/** How many of the FETCHES_MAX slots are reserved for urgent fetches. */
 export const FETCHES_RESERVED = 16;
 /**
- * Files of one list that wait to be fetched at a time. They are many more than are fetched, so that there is always a
- * next one.
+ * How many files of one list are queued for fetching at once. This is far more than are fetched
+ * concurrently, so the queue never runs empty.
  */
 export const WISHED_AT_ONCE = 1024;
-/** A blob to which somebody writes while it is compared is compared so often, then it is given to nobody. */
+/**
+ * How many times a blob that keeps being modified during verification is checked before the read
+ * fails.
+ */
 export const COMPARED_MAX = 3;
-/** Blobs that wait to be fetched. */
+/** The maximum number of blobs queued for fetching. */
 export const FETCHES_WAITING_MAX = 200_000;
-/** Bytes of chunks in memory, of all blobs being fetched. */
+/** The memory limit for chunks in transit, across all fetches. */
 export const FETCH_BYTES_MAX = 16 * BLOB_CHUNK_BYTES;
-/** Memory of so many chunks is kept for the next ones while anything is fetched. */
+/** How many chunk buffers are kept for reuse while any fetch is in progress. */
 export const SPARE_CHUNKS_MAX = 8;
-/** A holder from which nothing comes for so long: its answers are given up, and their chunks asked of somebody else. */
+/**
+ * If a holder sends nothing for this long, its requests are abandoned and the chunks are requested
+ * elsewhere.
+ */
 export const ANSWER_STALL_MS = 5000;
-/** An answer that waits for so long while others of its holder move is given up as well: the question may be lost. */
+/**
+ * A request is abandoned after this long without data, even if the holder is serving other
+ * requests, because it may have been lost.
+ */
 export const ANSWER_TURN_MS = 60_000;
-/** A holder that stalled or was busy is left alone for so long. */
+/** How long a stalled or busy holder receives no requests. */
 export const HOLDER_REST_MS = 1000;
-/** Who has not answered, or had nothing, is asked again after this. */
+/** How long to wait before querying a peer again that did not respond or did not have the blob. */
 export const FIND_AGAIN_MS = 2000;
-/** Nodes that are said to have a blob are asked alone for so long. */
+/** How long only the expected holders of a blob are queried, before all peers are. */
 export const HINT_MS = 200;
-/** Nobody has it: how long a fetch looks before it fails. */
+/** How long a fetch searches for a holder before it fails. */
 export const FIND_TIMEOUT_MS = 10_000;
-/** Fewer small blobs than that which wait are not worth a pack. */
+/** The minimum number of queued small blobs that justifies a pack. */
 export const PACK_ASKED_MIN = 8;
-/** How many waiting blobs are looked through to fill the next pack. */
+/** How many queued blobs are scanned to fill the next pack. */
 export const PACK_LOOKED_MAX = 1024;
-/** A blob in a pack; a larger one comes alone. */
+/** The maximum size of a blob in a pack. Larger blobs are fetched individually. */
 export const PACK_FILE_BYTES_MAX = 128 * 1024;
-/** Bytes of all blobs in a pack together. */
+/** The maximum total size of the blobs in a pack. */
 export const PACK_ANSWER_BYTES_MAX = 1024 * 1024;
-/** Packs that are on their way here or being stored: one is stored while the next one comes. */
+/**
+ * The maximum number of packs being received or stored at once, so one can be stored while the next
+ * arrives.
+ */
 export const PACKS_MAX = 3;
-/** Places among PACKS_MAX that are kept free for blobs that somebody waits for. */
+/** How many of the PACKS_MAX slots are reserved for urgent fetches. */
 export const PACKS_RESERVED = 1;
-/** Who was asked for a pack and said nothing is asked for single blobs for so long. */
+/** How long a peer that ignored a pack request is sent only single-blob requests. */
 export const PACK_REST_MS = 60_000;
-/** Answers under way to one peer. */
+/** The maximum number of responses in progress to one peer. */
 export const SERVED_PER_PEER_MAX = 256;
-/** Peers that are told of each chunk that arrives, for one blob. */
+/** The maximum number of peers that are notified of each new chunk of one blob. */
 export const INTERESTED_MAX = 64;
-/** No piece is read for a peer while so much waits to be sent to it. */
+/** Reading for a peer pauses while this many bytes are queued for it. */
 export const SEND_AHEAD_BYTES = 4 * 1024 * 1024;
-/** What may wait for a peer while it is not known how fast the line to it is. Nothing is compressed until then. */
+/**
+ * The send queue limit while the speed of the link to a peer is unknown. Nothing is compressed
+ * until the speed is known.
+ */
 export const SEND_AHEAD_UNKNOWN_BYTES = 1024 * 1024;
-/** Pieces of small blobs that are read at the same time for one peer, at most one piece together. */
+/**
+ * The maximum number of small blobs read concurrently for one peer. Together they fill at most one
+ * piece.
+ */
 export const READ_TOGETHER_MAX = 64;
-/** When the queue to a peer is full, it is looked at again after this. */
+/** How often a full send queue is polled. */
 export const SEND_AGAIN_MS = 5;
 /**
- * The speed of a line is only measured while at least this much waits in its queue: less may be
- * gone before anybody looks.
+ * A link's speed is measured only while at least this much is queued, because a shorter queue could
+ * drain between samples.
  */
 export const LINE_STANDING_BYTES = 256 * 1024;
-/** Shortest time over which the speed of a line is measured. */
+/** The minimum duration of a link speed sample. */
 export const LINE_SAMPLE_MS = 50;
-/** Fewest bytes over which the speed of a line is measured. */
+/** The minimum number of bytes in a link speed sample. */
 export const LINE_SAMPLE_BYTES = 256 * 1024;
-/** For how long a measured speed of a line is believed. */
+/** How long a link speed measurement stays valid. */
 export const LINE_KNOWN_MS = 30_000;
-/** Time that compressing a piece takes whatever its size, on a machine with nothing else to do. */
+/** The fixed cost of compressing a piece on an idle node. */
 export const COMPRESS_CALL_MS = 0.15;
-/** Bytes that are compressed in a millisecond, besides that. */
+/** The expected compression throughput, excluding the fixed cost. */
 export const COMPRESS_BYTES_PER_MS = 200_000;
 /**
- * For how long it is believed that compressing takes longer here than that. Then it is tried again.
+ * How long a measurement of slower-than-expected compression stays valid. After that, compression
+ * is tried again.
  */
 export const SLOWNESS_KNOWN_MS = 1000;
-/** Pieces that are compressed at a time, over all peers: each holds one of the threads that the disk needs. */
+/**
+ * The maximum number of pieces compressed concurrently, across all peers. Each one occupies a
+ * thread that disk I/O also needs.
+ */
 export const COMPRESSING_MAX = 2;
-/** After a piece that did not become smaller, this much of the answer is sent uncompressed. */
+/** After an incompressible piece, this much of the response is sent uncompressed. */
 export const COMPRESS_AGAIN_BYTES = 2 * 1024 * 1024;
 /**
- * After this many failures in a row COMPRESS_AGAIN_BYTES of the whole blob are sent uncompressed,
- * and twice as much after each further one.
+ * After this many consecutive incompressible pieces, COMPRESS_AGAIN_BYTES of the blob are sent
+ * uncompressed. The amount doubles with each further failure.
  */
 export const COMPRESS_IN_VAIN_MAX = 8;
-/** Most bytes of a blob that are sent uncompressed before compression is tried again. */
+/** The maximum number of bytes of a blob sent uncompressed before compression is tried again. */
 export const COMPRESS_AGAIN_BYTES_MAX = 256 * 1024 * 1024;
-/** Blobs that are remembered because compression did not make them smaller. */
+/** The maximum number of blobs remembered as incompressible. */
 export const PLAIN_REMEMBERED_MAX = 1000;
-/** Pieces that came faster than they are decompressed, of all peers; beyond that they are dropped, and asked again. */
+/**
+ * The limit for pieces awaiting decompression, across all peers. Further pieces are dropped and
+ * requested again.
+ */
 export const PIECES_WAITING_BYTES_MAX = 16 * 1024 * 1024;
-/** What a waiting piece counts for besides its bytes. */
+/** The overhead counted for each queued piece, in addition to its bytes. */
 export const PIECE_COST_BYTES = 256;
-/** Most blobs in one question about which are needed. */
+/** The maximum number of blobs in one `blobNeeds` query. */
 export const NEEDS_ASKED_MAX = 1024;
-/** How often a node looks whether blobs have expired or are over the quota. */
+/** How often a node checks for expired blobs and for an exceeded quota. */
 export const SWEEP_EVERY_MS = 10 * 60_000;
-/** A blob that was used within this time is not removed by itself: what it is for may not be known to the cell yet. */
+/**
+ * A blob used within this time is never removed automatically, because its purpose may not be
+ * recorded in the log yet.
+ */
 export const RECENT_MS = 10 * 60_000;
 /**
- * For how long blobs that are older than the cell are not removed to make room: they may belong to
+ * How long blobs that predate the cell are protected from eviction, because they may belong to
  * another cell.
  */
 export const LEFTOVERS_KEPT_MS = 24 * 60 * 60_000;
 /**
- * Longest time until all blobs are judged again for their age, even if none is known to expire
- * before.
+ * The maximum interval between expiry checks of all blobs, even if none is expected to expire
+ * sooner.
  */
 export const JUDGED_AGAIN_MS = 60 * 60_000;
-/** A part of a blob that nobody fetches is kept for so long. */
+/** How long an abandoned partial download is kept. */
 export const PART_KEPT_MS = 24 * 60 * 60_000;
-/** Share of the disk that is left to others, whatever the quota says. */
+/** The share of the disk that blobs never use, regardless of the quota. */
 export const DISK_RESERVE_SHARE = 0.05;
-/** Most bytes that are left to others, however large the disk is. */
+/** The upper bound of the disk space that DISK_RESERVE_SHARE reserves. */
 export const DISK_RESERVE_BYTES_MAX = 10 * 1024 * 1024 * 1024;
-/** What the disk said about its room is believed for so long. */
+/** How long a measurement of free disk space stays valid. */
 export const ROOM_KNOWN_MS = 1000;
 /**
- * After a refusal for lack of room, requests for as much or more are refused at once for this long.
+ * After a request fails for lack of space, requests of at least that size fail immediately for this
+ * long.
  */
 export const NO_ROOM_MS = 5000;
-/**
- * Under pressure a twentieth of the quota is freed beyond what is needed, but no more than this.
- */
+/** Eviction frees an extra 5% of the quota beyond what is needed, up to this many bytes. */
 export const SLACK_BYTES_MAX = 1024 * 1024 * 1024;
-/** Copies that others asked for and that are being made here. */
+/** The maximum number of copies that this node makes for other nodes at once. */
 export const KEEPS_MAX = 10_000;
-/** A node that was asked to keep a copy is asked again after this. */
+/** The interval at which a copy request is resent. */
 export const COPY_ASK_AGAIN_MS = 2000;
-/** A node that has not answered such a request for this long is given up. */
+/** A copy request fails if the node has not responded for this long. */
 export const COPY_ANSWER_MS = 5000;
 /**
- * A node where nothing of a copy arrives for so long is given up; looking for somebody who has it takes half of that.
+ * A copy request fails if the node receives no data for this long. The search for a holder alone
+ * can take half of this.
  */
 export const COPY_STALL_MS = 20_000;
 /**
- * How long a result waits for nodes that do not answer before it counts with the copies that there are, and a run for
- * cached files that nobody has whole, or room for.
+ * How long a result waits for unresponsive nodes before it is accepted with the copies that exist.
+ * Also how long a run waits for cached files that no node has in full or has space for.
  */
 export const COPY_WAIT_MS = 60_000;
 /**
- * When copies take longer than this the leader is told, not only with the next keepalive: others can have the room of
- * that module.
+ * If replicating a result takes longer than this, the leader is notified without waiting for the
+ * next keepalive, so that it can reuse the module's slots.
  */
 export const COPY_TOLD_MS = 200;
 /**
- * A result that was sent back for want of copies is sent again after this, when there is nobody else to ask or nobody
- * answered.
+ * The delay before resending a result that was rejected for too few copies, when no other node is
+ * available or none responded.
  */
 export const COMMIT_AGAIN_MS = 2000;
-/** The leader looks after copies this often while any are wanting. */
+/** How often the leader checks replication while any files lack copies. */
 export const COPIES_TICK_MS = 200;
-/** Modules that are looked at in one tick; the next tick goes on with the others. */
+/** The number of modules checked per tick. The next tick continues with the rest. */
 export const COPIES_LOOKED_MAX = 5000;
-/** A node that wants to leave says so again and again; when it has not for so long, it is gone or stays. */
+/**
+ * A leaving node repeats its request to leave. After this long without one, it is assumed to have
+ * left or to be staying.
+ */
 export const LEAVING_KNOWN_MS = 5000;
-/** Modules whose files the leader has others copy at a time. */
+/** The maximum number of modules whose files the leader replicates at once. */
 export const COPIES_ASKED_MAX = 64;
-/** Holders of results that were taken over that the leader asks at a time whether they have the files still. */
+/**
+ * The maximum number of concurrent checks that the holders of reused results still have the files.
+ */
 export const CONFIRMATIONS_ASKED_MAX = 64;
-/** The leader does not ask the same node for the same copy again before this. */
+/** The minimum delay before the leader repeats a copy request to the same node. */
 export const COPY_REST_MS = 5000;
-/** A node without room for copies is passed over for so long. */
+/** How long a node without disk space is avoided as a target for copies. */
 export const FULL_REST_MS = 60_000;
-/** Holders and lost modules in one log entry. */
+/** The maximum number of holder changes or lost modules in one log entry. */
 export const HOLDERS_PER_ENTRY_MAX = 1000;
 /**
- * After the last node that had them went, files are lost only after as long as it took to make them, within these bounds:
- * a process that is started again is back in seconds, and who waits as long as the work took never loses more than half.
+ * Bounds for the grace period between losing the last holder of some files and declaring them lost.
+ * The period equals the time it took to produce the files: a restarted node returns within seconds,
+ * and waiting that long at most doubles the cost.
  */
 export const LOSS_GRACE_MIN_MS = 10_000;
 export const LOSS_GRACE_MAX_MS = 300_000;
-/** A node that leaves hands over its last copies within this time. */
+/** How long a leaving node has to transfer files of which it holds the only copy. */
 export const HAND_OVER_MS = 30_000;
-/** A node that is told to leave at once hands over its last copies within this time. */
+/** Like HAND_OVER_MS, for a node that was asked to leave immediately. */
 export const HAND_OVER_NOW_MS = 5000;
 /**
- * Copies that the log does not count (logs, checkpoints, what came with runs) and that the leader asks for at a time.
+ * The maximum number of concurrent requests for copies that the Raft log does not track: module
+ * logs, checkpoints and submitted files.
  */
 export const LOOSE_ASKED_MAX = 64;
-/**
- * Modules that are looked at in one step for logs, checkpoints and files that came with their run.
- */
+/** The number of modules scanned per step for logs, checkpoints and submitted files to copy. */
 export const LOOSE_LOOKED_MAX = 5000;
-/** Copies that wait to be asked for; when there are more, all modules are gone through again. */
+/**
+ * The maximum number of queued untracked copies. If the queue overflows, all modules are scanned
+ * again.
+ */
 export const LOOSE_QUEUE_MAX = 10_000;
-/** Copies that were asked for in vain are asked for again after this. */
+/** The delay before a failed request for an untracked copy is retried. */
 export const LOOSE_AGAIN_MS = 30_000;
-/** How often at most the same copies are asked for, until a node goes. */
+/**
+ * The maximum number of attempts for the same untracked copy. The count is reset when a node is
+ * lost.
+ */
 export const LOOSE_TRIES_MAX = 10;
-/** Logs of a run that ended are looked after for so long, as those of a live run are. */
+/** How long after a run finishes its logs are still replicated like those of a running one. */
 export const LOGS_SETTLE_MS = 10 * 60_000;
-/** Shorter answers do not tell how fast bytes come. */
+/** Responses smaller than this are too short to measure the download rate. */
 export const RATE_ANSWER_BYTES_MIN = 256 * 1024;
-/** So many bytes make one sample of how fast they come. */
+/** The number of bytes in one download rate sample. */
 export const RATE_SAMPLE_BYTES = 2 * BLOB_CHUNK_BYTES;
-/** Weight of a new sample in the moving average. */
+/** The weight of a new sample in the moving average of the download rate. */
 export const RATE_WEIGHT = 0.3;
 /** How many nodes should have each retained file. */
 export const COPIES = 2;
 /** An inventory request that makes no progress for this long fails. */
 export const INVENTORY_STALL_MS = 60_000;
-/** Inventory requests that a node works on at a time. */
+/** The maximum number of inventory requests that a node processes at once. */
 export const INVENTORY_JOBS_MAX = 64;
-/** For how long a node trusts its last check of the files that a list names. */
+/** How long a node caches the result of checking the files in a file list. */
 export const INVENTORY_CACHED_MS = 30 * 60_000;
 /** How often the leader counts the copies of all retained files when nothing has happened. */
 export const AUDIT_EVERY_MS = 60 * 60_000;
@@ -219,17 +263,20 @@ export const AUDIT_EVERY_MS = 60 * 60_000;
 export const AUDIT_MISSING_MS = 30_000;
 /** New results are audited after this time, when their regular copies have usually been made. */
 export const AUDIT_SETTLE_MS = 1000;
-/** Modules or blobs that an audit or a copy round looks at between two pauses. */
+/** The number of modules or blobs that an audit or a copy round examines between pauses. */
 export const AUDIT_LOOKED_MAX = 2000;
 /** The pause between two batches of an audit. */
 export const AUDIT_PAUSE_MS = 10;
-/** The rest after an audit of all runs, as a multiple of its duration. Only nodes and merges end it early. */
+/**
+ * The pause after an audit of all runs, as a multiple of its duration. Only node changes and merges
+ * cut it short.
+ */
 export const AUDIT_REST_FACTOR = 10;
-/** An audit skips a node that did not answer for this long, and is repeated afterwards. */
+/** An audit skips an unresponsive node for this long, and is repeated afterwards. */
 export const AUDIT_SILENT_MS = 10_000;
-/** Changed modules that wait for an audit. With more of them, all runs are audited. */
+/** The maximum number of changed modules queued for an audit. Beyond this, all runs are audited. */
 export const AUDIT_CHANGES_MAX = 20_000;
-/** Bytes per second that are copied to restore second copies. @limit files */
+/** The transfer rate for restoring second copies, in bytes per second. @limit files */
 export const REPAIR_BYTES_PER_SECOND = 32 * 1024 * 1024;
 /** A batch of blobs to copy is sent when it reaches this size. */
 export const REPAIR_BATCH_BYTES = 64 * 1024 * 1024;
@@ -240,5 +287,8 @@ export const REPAIR_GRACE_MS = 10_000;
 /** The delay before a copy round. It doubles for as long as rounds leave blobs with one copy. */
 export const REPAIR_RETRY_MIN_MS = 1000;
 export const REPAIR_RETRY_MAX_MS = 60_000;
-/** Nodes besides the recorded holders that are considered when a download fails. */
+/**
+ * The maximum number of nodes, besides the recorded holders, considered for the error message of a
+ * failed download.
+ */
 export const OTHER_NODES_LISTED_MAX = 100;

@@ -1,6 +1,6 @@
 /**
- * Adds digests and names of files to the results of modules whose outputs a `foreach` goes over. The log
- * needs the number of files, a digest of each, and what people call it.
+ * Adds file digests and names to the result of a module whose outputs a `foreach` iterates over.
+ * The log needs the number of files and each file's digest and display name.
  */
 import { fileNames } from '../../core/cell/spec/file-names.ts';
 import { digestedOutputs, digestsOfFiles } from '../../core/cell/spec/files.ts';
@@ -10,8 +10,8 @@ import type { Blobs } from './blobs.ts';
 import { readFiles } from './read-tree.ts';
 
 /**
- * Adds the digests to an outcome whose files are on this disk. @param listed names of the outputs
- * that a `foreach` goes over.
+ * Adds the digests to an outcome whose files are stored locally.
+ * @param listed The names of the outputs that a `foreach` iterates over.
  */
 export function reportList(
   context: NodeContext,

@@ -1,4 +1,7 @@
-/** Answers which blobs the runs of a cell refer to. Nodes without a log have to ask for that. */
+/**
+ * Reports which blobs the runs of a cell refer to. Nodes that do not store the log obtain this by
+ * query.
+ */
 import type { BlobRef } from '../../core/cell/spec/files.ts';
 import { blobRefs } from '../../core/cell/state/blob-refs.ts';
 import type { CellState, RunRecord } from '../../core/cell/state/state.ts';
@@ -8,48 +11,47 @@ import { SkeinError } from '../../errors.ts';
 import { NEEDS_ASKED_MAX } from './limits.ts';
 
 export interface Need {
-  /** Whether a run that has not ended refers to the blob. */
+  /** Whether an unfinished run refers to the blob. */
   readonly live: boolean;
-  /** When the last ended run that refers to it ended; 0 = there is none. */
+  /** The latest finish time among the runs that refer to the blob; 0 if none has finished. */
   readonly finishedAt: number;
-  /** Whether the blob is a list, whose files are needed with it. */
+  /** Whether the blob is a file list, whose files are needed too. */
   readonly tree: boolean;
-  /**
-   * Somebody removed the run that left the blob, and no other run refers to it, so it need not be
-   * kept.
-   */
+  /** Set if the blob's run was deleted and no other run refers to it, so it need not be kept. */
   readonly removed?: true;
 }
 
 export interface NeedsAnswer {
-  /** The cell that answered. Another cell knows nothing of these runs. */
+  /** The cell that answered. Other cells have no record of these runs. */
   readonly cell: string;
   /**
-   * When that cell was founded, by the log's time, as all times in the answer. What older blobs are
-   * for the cell cannot know.
+   * When the cell was created. Like all times in the response, this is log time. The cell has no
+   * information about older blobs.
    */
   readonly founded: number;
-  /** The log's time; 0 when the answer does not say, as for `leaptMs`. */
+  /** The current log time. This and `leaptMs` are 0 if the response omits them. */
   readonly now: number;
-  /** By how much the log's time has leapt in the last days instead of passing (`run-ages.ts`). */
+  /**
+   * How far log time has jumped forward in recent days without real time passing. See
+   * `run-ages.ts`.
+   */
   readonly leaptMs: number;
   readonly needs: readonly (readonly [Cid, Need])[];
 }
 
-/** What the node that answers knows of time (`log-clock.ts`, `run-ages.ts`). */
+/** The responding node's view of time. See `log-clock.ts` and `run-ages.ts`. */
 export interface NeedsClock {
-  /** By the log's time. */
+  /** The current log time. */
   readonly now: number;
-  /** For how long a run that ended at this time has been kept, ms. */
+  /** Returns how long a run that finished at this time has been retained, in milliseconds. */
   readonly ageOf: (finishedAt: number) => number;
   readonly leaptMs: number;
 }
 
 /**
- * @returns a list `[position, live, finishedAt, tree]` for each of the named blobs that some run
- * refers to, with `true` at its end when somebody removed that run. Where the log's time has leapt,
- * a run seems to have ended earlier than it did. `finishedAt` makes up for that, so that files are
- * kept as long as their run.
+ * Answers a `blobNeeds` query with one `[position, live, finishedAt, tree]` tuple for each queried
+ * blob that a run refers to, with `true` appended if that run was deleted. A jump in log time makes
+ * a run appear older than it is, so `finishedAt` is corrected to keep files as long as their run.
  */
 export function answerNeeds(
   state: CellState,
@@ -81,19 +83,19 @@ export function answerNeeds(
 }
 
 /**
- * Notes blobs of a run that somebody removed, so that they go soon. The state of the cell does not
- * have this, so after a restart they are kept as long as all others.
+ * Marks the blobs of a deleted run for early removal. The mark is not part of the replicated state,
+ * so after a restart they get the normal retention.
  */
 export function noteRemoved(state: CellState, blobs: Iterable<BlobRef>): void {
   madeIndexOf(state).removed(blobs);
 }
 
-/** Most blobs of removed runs that are remembered. The oldest are forgotten first. */
+/** The maximum number of blobs of deleted runs to remember. The oldest are dropped first. */
 const REMOVED_MAX = 200_000;
 
 const indexes = new WeakMap<CellState, NeedsIndex>();
 
-/** The index with all changes of the state. */
+/** Returns the index, brought up to date with the state. */
 function indexOf(state: CellState): NeedsIndex {
   const index = madeIndexOf(state);
   index.update();
@@ -108,20 +110,20 @@ function madeIndexOf(state: CellState): NeedsIndex {
 
 interface IndexedRun {
   readonly revision: LogIndex;
-  /** The blobs that the run refers to. The value tells whether a blob is a list. */
+  /** The blobs that the run refers to. The value is true for a file list. */
   readonly refs: ReadonlyMap<Cid, boolean>;
 }
 
 /**
- * Finds the runs that refer to a blob. Each node asks about all its blobs, a thousand at a time,
- * and the leader would have no time to lead if it looked through all modules of all runs for each
- * question. Only runs that have changed are looked at again.
+ * Maps each blob to the runs that refer to it. Every node queries all its blobs, a thousand at a
+ * time, and scanning every module of every run for each query would stall the leader. Only changed
+ * runs are reindexed.
  */
 class NeedsIndex {
   readonly #state: CellState;
   readonly #runs = new Map<RunNumber, IndexedRun>();
   readonly #byCid = new Map<Cid, Set<RunNumber>>();
-  /** Blobs of runs that somebody removed. The value tells whether a blob is a list. */
+  /** Blobs of deleted runs. The value is true for a file list. */
   readonly #removed = new Map<Cid, boolean>();
 
   constructor(state: CellState) {
@@ -195,7 +197,10 @@ export function joined(a: Need | undefined, b: Need): Need {
       };
 }
 
-/** @throws SkeinError FRAME_INVALID when the answer does not fit these names. */
+/**
+ * Parses the response to a `blobNeeds` query.
+ * @throws SkeinError FRAME_INVALID if the response is malformed or does not match `cids`.
+ */
 export function readNeeds(cids: readonly Cid[], answer: Json): NeedsAnswer {
   const wrong = new SkeinError('FRAME_INVALID', 'the answer about needed blobs cannot be read');
   const { cell, founded, now, leaptMs, needs } = (answer ?? {}) as Readonly<

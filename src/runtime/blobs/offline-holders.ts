@@ -11,18 +11,18 @@ import { retainedBy } from './retained.ts';
 
 type NamedNode = { readonly nodeId: NodeId; readonly name: string };
 
-/** The answer to the query `blobHolders`. */
+/** The response to the `blobHolders` query. */
 type Holders = {
   /** Nodes that the log records as having the blob. */
   readonly holders: readonly NamedNode[];
   /**
-   * Other nodes of the cluster, the most recently started first. The log does not record who has
-   * second copies of logs, submitted files, or the files that a list names.
+   * The cluster's other nodes, most recently started first. The log does not record which nodes
+   * have second copies of module logs, submitted files or the files in a file list.
    */
   readonly others: readonly NamedNode[];
 };
 
-/** Steps (`Slice`) for listing the blobs of one module. */
+/** The cost of listing the blobs of one module, in `Slice` steps. */
 const MODULE_STEPS = 10;
 
 export function* blobHolders(
@@ -49,7 +49,10 @@ export function* blobHolders(
   };
 }
 
-/** @param done gets a BLOB_NOT_FOUND that names the offline nodes, or `error` when there are none. */
+/**
+ * @param done Receives a BLOB_NOT_FOUND error that names the offline nodes, or `error` if there are
+ * none.
+ */
 export function nameOfflineHolders(
   context: NodeContext,
   read: (query: string, argument: Json, done: (error?: Error, answer?: Json) => void) => void,
@@ -60,7 +63,7 @@ export function nameOfflineHolders(
   const { cid } = error.data;
   if (typeof cid !== 'string') return done(error);
   read('blobHolders', cid, (_failure, answer) => {
-    // A leader of an earlier version does not know the query.
+    // An older leader does not support this query.
     const { holders, others } = (answer ?? {}) as Partial<Holders>;
     const offline = (nodes: unknown): string[] =>
       (Array.isArray(nodes) ? (nodes as readonly (NamedNode | null)[]) : []).flatMap((node) =>

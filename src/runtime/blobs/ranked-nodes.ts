@@ -1,11 +1,11 @@
 /**
- * The order in which nodes are asked to keep a copy. It depends on the run and the module only, so
- * a new leader chooses the same nodes.
+ * Orders the candidate nodes for a copy. The order depends only on the run and the module, so a new
+ * leader chooses the same nodes.
  */
 import { Hasher } from '../../core/lib/hash.ts';
 import type { NodeId, RunNumber } from '../../core/lib/ids.ts';
 
-/** @param module -1 for files that came with the run. */
+/** @param module The module's index, or -1 for files submitted with the run. */
 export function rankedNodes(nodes: readonly NodeId[], run: RunNumber, module: number): NodeId[] {
   const ranked = nodes.map((node) => ({
     node,

@@ -1,6 +1,6 @@
 /**
- * Reads lists of files that are on this node, a part each turn: a list of 100,000 files at once
- * would hold up heartbeats for too long.
+ * Reads locally stored file lists over several event loop turns. Decoding 100,000 entries at once
+ * would delay heartbeats for too long.
  */
 import { fileOf } from '../../core/cell/spec/files.ts';
 import type { BlobFile, FilesRef, FileTree } from '../../core/cell/spec/types.ts';
@@ -12,7 +12,10 @@ import type { NodeContext } from '../context.ts';
 import { inTurns } from '../turns.ts';
 import type { LocalBlobs } from './local-blobs.ts';
 
-/** @param done gets BLOB_INVALID when the blob is no list. It is not called when the node stops. */
+/**
+ * @param done Receives BLOB_INVALID if the blob is not a file list. It is not called if the node
+ * stops.
+ */
 export function readTree(
   context: NodeContext,
   blobs: Pick<LocalBlobs, 'readWhole'>,
@@ -23,8 +26,9 @@ export function readTree(
 }
 
 /**
- * Reads everything that is known of the files of a reference, whose blobs are here (`blobsOf`). A
- * single file is a tree of itself. @param done as for `readTree`.
+ * Reads the files and metadata of a reference whose blobs (`blobsOf`) are stored locally. A single
+ * file yields a tree with one entry.
+ * @param done See `readTree`.
  */
 export function readFiles(
   context: NodeContext,

@@ -1,24 +1,29 @@
-/** Lists the blobs that a run needs for as long as it is kept: to download its results, and to rerun it. */
+/**
+ * Lists the blobs that a retained run needs so that its results can be downloaded and it can be
+ * rerun.
+ */
 import { blobsOf, broughtFiles, type BlobRef } from '../../core/cell/spec/files.ts';
 import { isFinal, type RunRecord } from '../../core/cell/state/state.ts';
 import type { FilesRef, LogRef } from '../../core/cell/spec/types.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 
-/** Stands in the place of a module for the files that were submitted with a run. */
+/** The pseudo module index for the files that were submitted with a run. */
 export const SUBMITTED = -1;
 
 export interface RetainedBlob extends BlobRef {
-  /** Bytes of the file, or of all files of a list. */
+  /** The size of the file, or the total size of the files in a file list. */
   readonly size: number;
-  /** How many files it stands for. The blob with the permissions of a list counts as none. */
+  /**
+   * The number of files that the blob represents; 0 for the blob that holds a list's permissions.
+   */
   readonly files: number;
-  /** Nodes that the log says have it, or had it. */
+  /** The nodes that have or had the blob, according to the log. */
   readonly holders: readonly NodeId[];
 }
 
 /**
- * @param index the position of a module, for its artifacts, its logs and the checkpoint that a
- * rerun resumes from; or SUBMITTED, for source files, file parameters and bundles.
+ * @param index A module index, to list the module's artifacts, logs and the checkpoint that a rerun
+ * resumes from; or SUBMITTED, to list source files, file parameters and bundles.
  */
 export function retainedBy(run: RunRecord, index: number): RetainedBlob[] {
   if (index === SUBMITTED) return [...broughtFiles(run.spec)].flatMap((ref) => ofFiles(ref, []));

@@ -1,7 +1,7 @@
 /**
- * Finds out for each blob on this node whether it is needed or pinned. Only the cell knows which
- * blobs its runs refer to, and only a list that can be read tells which files belong to it. If
- * either is missing, nothing is known of any blob.
+ * Determines whether each local blob is needed or pinned. This requires the cell's answer about
+ * which blobs its runs refer to, and readable file lists. If either is unavailable, no blob's
+ * status can be determined.
  */
 import type { BlobRef } from '../../core/cell/spec/files.ts';
 import type { BlobFile, Json } from '../../core/cell/spec/types.ts';
@@ -27,18 +27,18 @@ export interface StandingsInit {
     done: (error: Error | undefined, answer?: Json) => void,
   ) => void;
   /**
-   * Blobs that are needed though the log does not say so yet: what modules left here, and copies
-   * that other nodes asked for.
+   * Returns blobs that are needed but not yet recorded in the log: local artifacts, and copies
+   * requested by other nodes.
    */
   readonly unrecorded: () => Iterable<BlobRef>;
-  /** Blobs that only save later runs some time. */
+  /** Returns the blobs that are dependency caches, which only speed up later runs. */
   readonly caches: () => ReadonlySet<Cid>;
 }
 
-/** What is known so far of the runs that need each blob. */
+/** The references from runs found so far for each blob. */
 type Needs = Map<Cid, Need>;
 
-/** The answer when there was nothing to ask. */
+/** The result used when there are no blobs to query. */
 const NOBODY_ASKED: NeedsAnswer = { cell: '', founded: 0, now: 0, leaptMs: 0, needs: [] };
 
 export function* standingsOf(init: StandingsInit): Flow<readonly Standing[] | Error> {
@@ -54,7 +54,8 @@ export function* standingsOf(init: StandingsInit): Flow<readonly Standing[] | Er
     founded: answered.founded + ahead + answered.leaptMs,
     aheadMs: Math.max(0, ahead) + answered.leaptMs,
   };
-  // These may have been recorded while the cell was asked. Then its answer has them, too.
+  // These blobs may have been recorded during the query, in which case the response includes them
+  // too.
   for (const { cid, tree } of unrecorded)
     needs.set(cid, joined(needs.get(cid), { live: true, finishedAt: 0, tree }));
   for (const cid of lost) {
@@ -73,7 +74,9 @@ export function* standingsOf(init: StandingsInit): Flow<readonly Standing[] | Er
   }));
 }
 
-/** Asks the cell about these blobs, and adds its answers to `needs`. @returns the last answer. */
+/**
+ * Queries the leader about these blobs and adds the results to `needs`. Returns the last response.
+ */
 function* askNeeds(
   { context, read }: StandingsInit,
   names: readonly Cid[],
@@ -114,7 +117,7 @@ function understood(cids: readonly Cid[], answer: Json): NeedsAnswer | SkeinErro
   }
 }
 
-/** Marks the files of needed lists as needed. @returns the files of pinned lists. */
+/** Marks the files in needed file lists as needed. Returns the files in pinned lists. */
 function* readTrees(
   { context, blobs }: StandingsInit,
   list: readonly StoredBlob[],
@@ -130,7 +133,7 @@ function* readTrees(
       readTree(context, blobs, tree.cid, done),
     );
     if (files instanceof Error) {
-      // A pinned blob may be any file. If it is no list, no other blob depends on it.
+      // A pinned blob can be any file. If it is not a file list, no other blob depends on it.
       if (isSkeinError(files, 'BLOB_INVALID')) continue;
       return listGone(blobs, tree.cid, files.message);
     }
@@ -145,8 +148,8 @@ function* readTrees(
 }
 
 /**
- * Fetches a list again that is missing or damaged. Nobody else knows which files belong to it, so
- * nothing is removed until it is here, or nobody has it.
+ * Refetches a missing or corrupt file list. Only the list identifies its files, so nothing is
+ * removed until it is restored or found to be unavailable.
  */
 function listGone(blobs: Blobs, cid: Cid, why: string): SkeinError {
   blobs.fetch(cid, (error) => void (error !== undefined && blobs.lost.delete(cid)), {
@@ -157,10 +160,7 @@ function listGone(blobs: Blobs, cid: Cid, why: string): SkeinError {
   });
 }
 
-/**
- * @returns by how much the clock of this machine is ahead of the cell's time; negative when it is
- * behind.
- */
+/** Returns how far this node's clock is ahead of the cell's log time; negative if it is behind. */
 function aheadOf({ now }: NeedsAnswer, wall: number): number {
   return now === 0 ? 0 : wall - now;
 }

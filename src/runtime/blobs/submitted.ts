@@ -1,7 +1,7 @@
 /**
- * Fetches the files and large bundles that come with a run. The node that accepts the run has them
- * before it answers, so there is at least one holder when the first module starts, whatever becomes
- * of the node that had them first.
+ * Fetches the files and large bundles submitted with a run. The accepting node stores them before
+ * it responds, so they have a holder when the first module starts even if the original node is
+ * gone.
  */
 import { bundleBlobs, submittedFiles } from '../../core/cell/spec/files.ts';
 import type { FilesRef, RunSpec } from '../../core/cell/spec/types.ts';
@@ -16,16 +16,16 @@ type Done = (error?: Error) => void;
 
 interface Brought {
   readonly ref: FilesRef;
-  /** What it is, for error messages. */
+  /** Describes the file in error messages. */
   readonly what: string;
   readonly data: Readonly<Record<string, string>>;
-  /** The error when the blob is not what the run says. */
+  /** The error code to use if the blob does not match the run's specification. */
   readonly code: ErrorCode;
 }
 
 /**
- * Calls `done` when everything that comes with the run is here, or with the reason why a part of it
- * cannot be had; at once when nothing comes with it.
+ * Calls `done` once all files submitted with the run are stored locally, or with the first error.
+ * Calls it synchronously if the run has no files.
  */
 export function gatherSubmitted(
   context: NodeContext,

@@ -1,4 +1,4 @@
-/** Compares blobs on this disk with their digests. */
+/** Checks local blobs against their digests. */
 import { equalBytes } from '../../core/lib/bytes.ts';
 import type { Cid } from '../../core/lib/ids.ts';
 import { isSkeinError } from '../../errors.ts';
@@ -15,24 +15,23 @@ import { readCid } from '../../protocol/cid.ts';
 import { BLOB_CHUNK_BYTES } from '../../protocol/limits.ts';
 
 /**
- * @param error set when the blob could not be read now, which says nothing about whether it is
- * damaged.
+ * @param error Set if the blob is temporarily unreadable, which does not imply that it is corrupt.
  */
 export type VerifyDone = (fits: boolean, error?: Error) => void;
 
-/** The result of a comparison, for whoever decides what follows from it. */
+/** The result of a check, passed to the code that acts on it. */
 export interface Verdict {
   readonly fits: boolean;
   readonly error: Error | undefined;
-  /** Tells everybody who asked. */
+  /** Reports the result to all waiting callers. */
   readonly tell: VerifyDone;
-  /** Compares once more, before anybody is told. */
+  /** Repeats the check before any caller is notified. */
   readonly again: (blob: StoredBlob) => void;
 }
 
 export class Verifier {
   readonly #store: BlobStore;
-  /** Blobs that are being compared, and who waits for the result. */
+  /** Blobs being checked, with the callbacks waiting for each result. */
   readonly #waiting = new Map<Cid, VerifyDone[]>();
 
   constructor(store: BlobStore) {
@@ -43,7 +42,7 @@ export class Verifier {
     return this.#waiting.has(cid);
   }
 
-  /** @param settle gets the result first. It has to call `tell` or `again`. */
+  /** @param settle Receives the result first, and must call `tell` or `again`. */
   verify(blob: StoredBlob, done: VerifyDone, settle: (verdict: Verdict) => void): void {
     const { cid } = blob;
     const waiting = this.#waiting.get(cid);
@@ -64,8 +63,8 @@ export class Verifier {
   }
 
   /**
-   * Reads a whole blob and compares it. @param done gets neither an error nor bytes when the blob
-   * is damaged.
+   * Reads and verifies a whole blob.
+   * @param done Receives neither an error nor bytes if the blob is corrupt.
    */
   read(blob: StoredBlob, done: (error: Error | undefined, bytes?: Uint8Array) => void): void {
     this.#layoutOf(blob, (layout, unknown) => {
@@ -104,7 +103,7 @@ export class Verifier {
 
   #chunk(layout: BlobLayout, chunk: number, done: VerifyDone): void {
     if (chunk === layout.chunkCount) return done(true);
-    // One byte more than expected is read at the end: a file that has grown is damaged, too.
+    // Read one extra byte at the end, because a file that has grown is corrupt too.
     const more = chunk === layout.chunkCount - 1 ? 1 : 0;
     this.#store.read(
       layout.cid,
@@ -128,8 +127,8 @@ export class Verifier {
 }
 
 /**
- * @param bytes a manifest that has the right digest. It may still be none: anybody can give any
- * bytes such a name.
+ * @param bytes Data that matches the manifest's digest. It may still be invalid, because a manifest
+ * CID can be computed for any bytes.
  */
 function layoutOfSize(cid: Cid, bytes: Uint8Array, size: number): BlobLayout | undefined {
   try {

@@ -1,4 +1,4 @@
-/** Decides which blobs are removed. */
+/** Selects the blobs to expire or evict. */
 import type { StoredBlob } from '../../ports/blobs.ts';
 import { LEFTOVERS_KEPT_MS } from './limits.ts';
 import type { Need } from './needs.ts';
@@ -6,13 +6,16 @@ import type { Need } from './needs.ts';
 export interface Standing {
   readonly blob: StoredBlob;
   readonly need: Need | undefined;
-  /** It only saves later runs some time (`runtime/caches`): for want of room it goes first. */
+  /** Whether the blob is a dependency cache (`runtime/caches`). Caches are evicted first. */
   readonly isCache?: boolean;
-  /** When the cell that answered was founded, by the clock of this machine, as all times here. */
+  /**
+   * When the responding cell was created. Like all times in this file, it is converted to this
+   * node's clock.
+   */
   readonly founded: number;
   /**
-   * How much the clock of this machine shows that has not really passed: it is ahead of the cell's,
-   * or that one has leapt.
+   * The time on this node's clock that has not really elapsed, because the clock is ahead of log
+   * time or log time has jumped.
    */
   readonly aheadMs: number;
 }
@@ -20,18 +23,18 @@ export interface Standing {
 export interface Times {
   readonly retentionMs: number;
   /**
-   * A blob that was used within this time stays, however short the retention is: the cell may not
-   * know yet what it is for.
+   * A blob used within this time is kept however short the retention is, because its purpose may
+   * not be recorded in the log yet.
    */
   readonly recentMs: number;
 }
 
 export interface Wanted extends Times {
-  /** Wall ms. */
+  /** The current wall time in milliseconds. */
   readonly now: number;
-  /** Bytes that have to be freed. If that is not possible, only expired blobs are removed. */
+  /** The bytes to free. If that is impossible, only expired blobs are removed. */
   readonly bytes: number;
-  /** Bytes that are freed beyond that if possible, so that the next blob finds room at once. */
+  /** Extra bytes to free if possible, so that the next blob fits without another eviction. */
   readonly slack: number;
 }
 
@@ -40,30 +43,31 @@ export interface Victim {
   readonly why: 'expired' | 'quota';
 }
 
-/** Whether a user pinned the blob or a live run refers to it. Then it is never removed. */
+/**
+ * Whether a user pinned the blob or an unfinished run refers to it. Such a blob is never removed.
+ */
 export function isPinned({ blob, need }: Standing): boolean {
   return blob.pinned || need?.live === true;
 }
 
 /**
- * From when on the retention of a blob is counted: its last use, or the end of the last run that
- * refers to it. A blob that is older than the cell may belong to another cell that this node will
- * find again, so its retention begins with this cell. A clock that is ahead, or was set, makes no
- * blob old.
+ * Returns the start of a blob's retention period: its last use, or the end of the last run that
+ * refers to it. A blob that predates the cell may belong to another cell that this node will
+ * rejoin, so its period starts with this cell. A fast or adjusted clock does not age a blob.
  */
 function keptSince({ blob, need, founded, aheadMs }: Standing): number {
   return Math.max(blob.usedAt + aheadMs, need?.finishedAt ?? 0, founded);
 }
 
-/** When the blob expires, wall ms. */
+/** Returns the wall time at which the blob expires, in milliseconds. */
 export function expiresAt(standing: Standing, { retentionMs, recentMs }: Times): number {
   if (standing.need?.removed === true) return standing.blob.usedAt + recentMs;
   return Math.max(keptSince(standing) + retentionMs, standing.blob.usedAt + recentMs);
 }
 
 /**
- * Whether the blob may belong to another cell that is out of reach for the moment. Then it is not
- * removed to make room.
+ * Whether the blob may belong to another cell that is temporarily unreachable. Such a blob is not
+ * evicted.
  */
 function isLeftover({ blob, need, founded }: Standing, now: number): boolean {
   return need === undefined && blob.usedAt < founded && now < founded + LEFTOVERS_KEPT_MS;
@@ -74,8 +78,8 @@ function byWorth(a: Standing, b: Standing): number {
 }
 
 /**
- * Chooses all expired blobs. If that frees too little, it adds unpinned ones: caches first, and of
- * the others the least recently used.
+ * Selects all expired blobs. If that frees too little, adds unpinned blobs: caches first, then the
+ * least recently used.
  */
 export function victims(
   standings: readonly Standing[],

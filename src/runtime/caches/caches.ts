@@ -1,6 +1,7 @@
 /**
- * Files that runs keep under a key for later ones. Each node knows its own; to find one, all are asked. So a cache is found as
- * long as any node that has it is there, with or without a leader, and costs the log nothing.
+ * Dependency caches: files that runs save under a key for later runs. Each node indexes its own
+ * caches, and a lookup queries all nodes. A cache is therefore found as long as one of its nodes is
+ * reachable, even without a leader, and adds nothing to the log.
  */
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import { sizeText } from '../../core/lib/size-text.ts';
@@ -12,7 +13,7 @@ import { chooseCache, livingOf, type ChosenCache, type SeenCache } from './choos
 import { ANSWER_MS } from './limits.ts';
 import { CacheTable, type CacheEntry, type RemovedKey } from './table.ts';
 
-/** The first version that understands these messages. */
+/** The first protocol level that supports the cache messages. */
 const LEVEL_OF_CACHES = 3;
 
 type Message<T extends CacheMessage['type']> = Extract<CacheMessage, { readonly type: T }>;
@@ -33,7 +34,7 @@ export class Caches {
   readonly #asked = new Map<number, Asked>();
   #id: number;
 
-  /** @param quotaBytes what those on this node may take together. */
+  /** @param quotaBytes The maximum total size of the caches on this node. */
   constructor(context: NodeContext, blobs: Blobs, quotaBytes: number) {
     this.#context = context;
     this.#blobs = blobs;
@@ -46,7 +47,11 @@ export class Caches {
     this.#table.read();
   }
 
-  /** @param keys the key, then what others may begin with. @param done gets undefined when no node that answers has any. */
+  /**
+   * Finds the best cache in the cluster.
+   * @param keys The exact key, followed by fallback prefixes.
+   * @param done Receives undefined if no responding node has a match.
+   */
   find(
     scope: string,
     keys: readonly string[],
@@ -57,26 +62,31 @@ export class Caches {
     );
   }
 
-  /** All that the nodes have which are there. */
+  /** Lists the caches on all reachable nodes. */
   list(done: (seen: readonly SeenCache[]) => void): void {
     this.#ask({ type: 'findCaches', scope: '', keys: [''] }, done);
   }
 
-  /** Also where a node is away that has one. @param done gets what was removed. */
+  /**
+   * Deletes caches by key. Copies on offline nodes are invalidated too.
+   * @param done Receives the deleted caches.
+   */
   remove(keys: readonly string[], done: (seen: readonly SeenCache[]) => void): void {
     this.#ask({ type: 'dropCaches', keys }, done);
   }
 
   /**
-   * Its blob is here. What was used least recently goes when all together take too much.
-   * @returns why it is not kept, or ''. Its blob is left alone then.
+   * Registers a cache whose blob is stored locally, and evicts the least recently used caches if
+   * the quota is exceeded.
+   * @returns '' on success, or the reason for rejecting the cache. A rejected cache's blob is not
+   * removed.
    */
   keep(entry: CacheEntry): string {
     if (entry.size > this.#quotaBytes)
       return `not kept: ${sizeText(entry.size)}, and all caches on this node may take ${sizeText(this.#quotaBytes)} (--cache-quota)`;
     this.#table.set(entry);
     const own = this.#own();
-    // Two keys may stand for the same bytes.
+    // Two keys may refer to the same blob.
     const others = [...new Set(own.map(({ cid }) => cid))]
       .filter((cid) => cid !== entry.cid)
       .map((cid) => this.#blobs.get(cid)!)
@@ -90,13 +100,15 @@ export class Caches {
     return '';
   }
 
-  /** Bytes that are here and were not kept. */
+  /**
+   * Removes the blob of a cache that was not saved, unless it is pinned or another cache uses it.
+   */
   discard(cid: Cid): void {
     if (!this.blobs().has(cid) && this.#blobs.get(cid)?.pinned !== true)
       this.#blobs.remove(cid, () => undefined);
   }
 
-  /** The blobs that are caches: they are the first to go when there is no room. */
+  /** Returns the blobs that are caches. They are evicted first when the disk fills. */
   blobs(): ReadonlySet<Cid> {
     return new Set(this.#own().map(({ cid }) => cid));
   }
@@ -184,7 +196,7 @@ export class Caches {
     for (const cid of new Set(entries.map((entry) => entry.cid))) this.discard(cid);
   }
 
-  /** Those whose bytes are still here. */
+  /** Returns this node's caches, dropping entries whose blobs are gone. */
   #own(): readonly CacheEntry[] {
     const entries = this.#table.entries();
     const here = entries.filter(({ cid }) => this.#blobs.get(cid) !== undefined);

@@ -1,8 +1,8 @@
-/** Which of the caches in a cluster a module gets, as GitHub's `cache` action chooses. */
+/** Chooses which cache a module restores, following the rules of GitHub's `cache` action. */
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import type { CacheEntry, RemovedKey } from './table.ts';
 
-/** A cache as the node that has it tells of it. */
+/** A cache as reported by the node that stores it. */
 export interface SeenCache extends CacheEntry {
   readonly node: NodeId;
   readonly name: string;
@@ -10,13 +10,16 @@ export interface SeenCache extends CacheEntry {
 
 export interface ChosenCache {
   readonly cache: SeenCache;
-  /** It was kept under the very key. */
+  /** Whether the cache matches the primary key exactly. */
   readonly hit: boolean;
-  /** All nodes that have the same bytes. */
+  /** All nodes that store the same blob. */
   readonly holders: readonly NodeId[];
 }
 
-/** What was removed is gone, also where a node that was away still has it. */
+/**
+ * Filters out caches that were deleted after they were saved. A node that was offline may still
+ * report them.
+ */
 export function livingOf<T extends CacheEntry>(
   seen: readonly T[],
   removed: readonly RemovedKey[],
@@ -28,8 +31,9 @@ export function livingOf<T extends CacheEntry>(
 }
 
 /**
- * @param keys the key, then what others may begin with: of each the very key comes first, then the newest that begins with it.
- * @param self whose own copy is taken when it has one.
+ * @param keys The primary key, followed by fallback prefixes. For each, an exact match wins, then
+ * the newest prefix match.
+ * @param self The local node, whose copy is preferred.
  */
 export function chooseCache(
   keys: readonly string[],

@@ -1,6 +1,6 @@
-/** Bounds on what nodes remember and say of caches. */
+/** Limits for dependency caches. */
 
-/** For so long other nodes are waited for that do not answer. */
+/** How long a cache query waits for other nodes to respond. */
 export const ANSWER_MS = 1_000;
-/** Caches on a node together, unless it is told otherwise. */
+/** The default maximum total size of the caches on a node. */
 export const CACHE_QUOTA_BYTES = 10 * 1024 ** 3;

@@ -1,4 +1,7 @@
-/** The caches of one execution: looked for before it begins, kept when it has ended, and told with its outcome. */
+/**
+ * Handles the caches of one execution: looks them up before it starts, saves them when it ends, and
+ * reports on them in its outcome.
+ */
 import { isOwnTool } from '../../core/cell/spec/builtin-tools.ts';
 import type { Capabilities, ModuleSpec } from '../../core/cell/spec/types.ts';
 import { sizeText } from '../../core/lib/size-text.ts';
@@ -13,16 +16,19 @@ import type { Caches } from './caches.ts';
 import type { ChosenCache } from './choose.ts';
 import type { CacheEntry } from './table.ts';
 
-/** @returns whether the blob is here. */
+/** Fetches a cache's blob, and returns whether it is now stored locally. */
 export type FetchCache = (cid: Cid, holders: readonly NodeId[]) => Flow<boolean>;
 
 export interface TakenCaches {
   readonly caches: readonly ExecutionCache[];
-  /** What became of each, in a sentence. To be asked when the execution is over. */
+  /** Returns a status line for each cache. Call this after the execution has ended. */
   readonly told: () => readonly string[];
 }
 
-/** @throws Error when an expression in a key cannot be evaluated. */
+/**
+ * Looks up and fetches the caches of an execution.
+ * @throws Error if an expression in a key cannot be evaluated.
+ */
 export function* takeCaches(
   context: NodeContext,
   caches: Caches,
@@ -79,7 +85,7 @@ function foundText(
   return hit ? `${name} ${where}` : `${name} not found, but ${short(cache.key)} ${where}`;
 }
 
-/** Digests in keys are long, and their beginnings differ. */
+/** Abbreviates long digests in a key. Their first characters are enough to distinguish them. */
 function short(key: string): string {
   return key.replaceAll(/([0-9a-f]{8})[0-9a-f]{24,}/g, '$1…');
 }
@@ -88,7 +94,10 @@ function entryOf({ cache: { node: _node, name: _name, ...entry } }: ChosenCache)
   return entry;
 }
 
-/** A cache may hold programs: another system, or another version of a tool that the module requires, finds its own. */
+/**
+ * Returns the scope of a cache. Caches may contain binaries, so each platform and each version of a
+ * required tool has its own scope.
+ */
 function scopeOf(
   { os, arch, tools }: Capabilities,
   { requires }: ModuleSpec,

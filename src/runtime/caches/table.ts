@@ -1,33 +1,37 @@
 /**
- * The caches on one node: which blob stands for which key. A small file beside the log has it, since whoever has the bytes is
- * who should know the key: a key whose bytes are gone is worth nothing, and the log need not grow with each.
+ * The index of one node's caches, which maps keys to blobs. It is stored in a small local file
+ * instead of the Raft log, because a key is useless without its blob and the log should not grow
+ * with every cache.
  */
 import type { Cid } from '../../core/lib/ids.ts';
 import { readSmall, writeSmall } from '../storage/small-file.ts';
 import type { NodeContext } from '../context.ts';
 import { CACHES_MAX, REMOVED_MAX } from '../../protocol/limits.ts';
 
-/** Ages instead of times: the clocks of two machines may differ. */
+/** One cache. It carries an age instead of a timestamp, because node clocks may differ. */
 export interface CacheEntry {
   readonly key: string;
-  /** Where it can be used, and what is in it, as a digest: only modules with the same find it. */
+  /**
+   * A digest of the cache's platform and paths. Only modules with the same scope can restore the
+   * cache.
+   */
   readonly scope: string;
-  /** The same for people. */
+  /** The scope in human-readable form. */
   readonly about: string;
   readonly cid: Cid;
   readonly size: number;
-  /** Since it was kept. */
+  /** The time since the cache was saved. */
   readonly ageMs: number;
 }
 
 export interface RemovedKey {
   readonly key: string;
-  /** Since then. */
+  /** The time since the key was deleted. */
   readonly ageMs: number;
 }
 
 interface Stored extends Omit<CacheEntry, 'ageMs'> {
-  /** When it was kept, by the clock of this machine. */
+  /** When the cache was saved, by this node's wall clock. */
   readonly at: number;
 }
 
@@ -36,7 +40,7 @@ const FILE = 'caches';
 export class CacheTable {
   readonly #context: NodeContext;
   readonly #entries = new Map<string, Stored>();
-  /** When each was removed. */
+  /** When each key was deleted. */
   readonly #removed = new Map<string, number>();
   #writing = false;
   #changed = false;
@@ -54,7 +58,7 @@ export class CacheTable {
     for (const [key, at] of removed) this.#removed.set(key, at);
   }
 
-  /** The one that was kept last comes last. */
+  /** Returns the caches in the order in which they were saved. */
   entries(): readonly CacheEntry[] {
     return Array.from(this.#entries.values(), ({ at, ...entry }) => ({
       ...entry,
@@ -66,7 +70,7 @@ export class CacheTable {
     return Array.from(this.#removed, ([key, at]) => ({ key, ageMs: this.#ageOf(at) }));
   }
 
-  /** In the place of what had the same key. */
+  /** Adds a cache, replacing any with the same key and scope. */
   set({ ageMs, ...entry }: CacheEntry): void {
     const at = this.#wall - ageMs;
     const place = placeOf(entry);
@@ -79,13 +83,13 @@ export class CacheTable {
     this.#write();
   }
 
-  /** They are not here any more. */
+  /** Drops entries whose blobs are no longer stored. */
   forget(entries: readonly CacheEntry[]): void {
     for (const entry of entries) this.#entries.delete(placeOf(entry));
     if (entries.length > 0) this.#write();
   }
 
-  /** Somebody does not want what was kept under these keys until now. */
+  /** Records that all caches saved so far under these keys are deleted. */
   remove(keys: readonly string[]): void {
     for (const key of keys) {
       this.#removed.delete(key);
@@ -112,7 +116,7 @@ export class CacheTable {
     this.#writing = true;
     this.#changed = false;
     const value = [[...this.#entries.values()], [...this.#removed]];
-    // What is not written is not found after the next start, and made anew.
+    // Write errors are ignored: a cache that is missing after a restart is simply rebuilt.
     writeSmall(this.#context.ports.disk, FILE, value, false, () => {
       this.#writing = false;
       if (this.#changed && !this.#context.stopped) this.#write();

@@ -1,8 +1,8 @@
-/** Caches as people see them: each once, with all nodes that have it. */
+/** Builds the user-facing list of caches, with one entry per cache that lists all its nodes. */
 import type { CacheView } from '../api.ts';
 import type { SeenCache } from './choose.ts';
 
-/** @param now wall ms. */
+/** @param now The current wall time in milliseconds. */
 export function cacheViews(seen: readonly SeenCache[], now: number): readonly CacheView[] {
   const views = new Map<string, CacheView>();
   for (const { key, scope, cid, about, size, ageMs, name } of seen) {

@@ -1,6 +1,6 @@
 /**
- * Questions to other nodes for chunks, manifests and packs. The pieces of each answer are put
- * together here until it is complete.
+ * Sends requests for chunks, manifests and packs to other nodes, and reassembles the pieces of each
+ * response.
  */
 import type { Cid, NodeId } from '../../../core/lib/ids.ts';
 import type { BlobHasher, BlobStore } from '../../../ports/blobs.ts';
@@ -15,20 +15,21 @@ import { ReceiveRate } from './receive-rate.ts';
 interface AskOf {
   readonly node: NodeId;
   /**
-   * Most bytes of the answer. A longer one is refused, since memory is set aside before it comes.
+   * The maximum response size. A larger response is rejected, because memory is reserved in
+   * advance.
    */
   readonly bytesMax: number;
   /** Called exactly once. */
   readonly done: (answer: Answered | AskFailure) => void;
 }
 
-/** Asks for a chunk of one blob, for its manifest (chunk -1), or for many small blobs in a pack. */
+/** A request for one chunk of a blob, for its manifest (chunk -1), or for a pack of small blobs. */
 export type Ask = AskOf &
   ({ readonly cid: Cid; readonly chunk: number } | { readonly cids: readonly Cid[] });
 
 /**
- * The digest is computed while the pieces come, when they are still in the processor's cache. A
- * pack has none, since each blob in it has its own.
+ * A complete response. The digest is computed as the pieces arrive, while they are still in the CPU
+ * cache. A pack has no digest, because each blob in it has its own.
  */
 export interface Answered {
   readonly bytes: Uint8Array;
@@ -36,7 +37,10 @@ export interface Answered {
   readonly tookMs: number;
 }
 
-/** `invalid`: no such answer was asked for. `damaged`: what came could not be decompressed. */
+/**
+ * Why a request failed. `invalid`: the response does not match the request. `damaged`: it could not
+ * be decompressed.
+ */
 export type AskFailure = 'gone' | 'busy' | 'stalled' | 'invalid' | 'damaged' | 'down';
 
 interface UnderWay {
@@ -51,8 +55,8 @@ interface UnderWay {
 export class Asks {
   readonly rate = new ReceiveRate();
   /**
-   * The node that last gave a small file or a pack, while it is connected. Large files say nothing
-   * about where small ones are, and their node's line is busy.
+   * The connected node that most recently served a small file or a pack. Large files are ignored:
+   * they do not indicate where small ones are, and their node's link is busy.
    */
   giver: NodeId | undefined;
   readonly #context: NodeContext;
@@ -61,15 +65,12 @@ export class Asks {
   readonly #underWay = new Map<number, UnderWay>();
   readonly #pieces: PieceQueue;
   /**
-   * When the last piece came from each node. Over a slow line several answers share the time, so
-   * one that waits is not given up while another moves.
+   * When the last piece arrived from each node. Responses share a slow link, so a waiting response
+   * does not time out while another from the same node progresses.
    */
   readonly #heardAt = new Map<NodeId, number>();
   #nextId: number;
-  /**
-   * Memory of whole chunks that is used again, since getting it from the system costs more than
-   * copying the bytes.
-   */
+  /** Chunk buffers kept for reuse, because allocating one costs more than copying the bytes. */
   readonly #spare: Uint8Array[] = [];
 
   constructor(
@@ -105,8 +106,8 @@ export class Asks {
   }
 
   /**
-   * Whether an answer is measured for the speed of the line. Packs are not: they tell how fast the
-   * disk of their node is.
+   * Whether the response counts toward the download rate. Packs do not, because they are limited by
+   * the sender's disk.
    */
   #counts(ask: Ask): boolean {
     return 'cid' in ask && this.rate.counts(ask.bytesMax);
@@ -114,22 +115,22 @@ export class Asks {
 
   piece(from: NodeId, piece: Piece): void {
     if (this.#underWay.get(piece.id)?.ask.node !== from || this.#pieces.add(from, piece)) return;
-    // Too many pieces wait to be decompressed, so this one is dropped, and the rest of its answer
-    // is of no use.
+    // The decompression queue is full, so this piece was dropped and the rest of the response is
+    // useless.
     this.#send(from, { type: 'stop', id: piece.id });
     this.#end(piece.id, 'stalled');
   }
 
   #take(from: NodeId, message: Piece): void {
-    // The answer may have ended while its piece waited.
+    // The request may have ended while the piece was queued.
     const under = this.#underWay.get(message.id);
     if (under === undefined || under.ask.node !== from) return;
     const { offset, total, rawBytes } = message;
     const length = rawBytes ?? message.bytes.byteLength;
-    // The channel keeps the order, so a gap means that the connection changed in between.
+    // The channel preserves order, so a gap means that the connection was replaced.
     if (offset !== under.received || total > under.ask.bytesMax || offset + length > total)
       return this.#end(message.id, 'invalid');
-    // Empty pieces would keep an answer alive that never ends.
+    // Empty pieces could keep a response alive forever.
     if (length === 0 && total > 0) return this.#end(message.id, 'invalid');
     if (offset > 0 && total !== under.bytes.byteLength) return this.#end(message.id, 'invalid');
     const bytes =
@@ -144,8 +145,8 @@ export class Asks {
     under.received += length;
     under.movedAt = this.#context.now();
     this.#heardAt.set(from, under.movedAt);
-    // Bytes count as they are after decompression, since the planner wants to know how soon a file
-    // is here. By its compressed bytes alone a file of zeros would make the line look slow.
+    // Count decompressed bytes, because the planner needs to estimate when a file will arrive.
+    // Counting compressed bytes would make the link look slow for a file of zeros.
     if (this.#counts(under.ask)) this.rate.received(length, under.movedAt);
     if (under.received === total) this.#end(message.id, undefined);
   }
@@ -154,13 +155,13 @@ export class Asks {
     return (bytes === BLOB_CHUNK_BYTES ? this.#spare.pop() : undefined) ?? new Uint8Array(bytes);
   }
 
-  /** Takes back memory that an answer was in. Nobody may use it any more. */
+  /** Returns a response buffer to the pool. The caller must not use it afterwards. */
   reuse(bytes: Uint8Array): void {
     if (bytes.byteLength === BLOB_CHUNK_BYTES && this.#spare.length < SPARE_CHUNKS_MAX)
       this.#spare.push(bytes);
   }
 
-  /** Gives unused memory back to the system, since nothing will be asked for some time. */
+  /** Releases the pooled buffers when no requests are expected for a while. */
   rest(): void {
     this.#spare.length = 0;
   }
@@ -175,7 +176,7 @@ export class Asks {
     for (const [id, { ask }] of this.#underWay) if (ask.node === peer) this.#end(id, 'down');
   }
 
-  /** Stops all answers about this blob, since nobody waits for them any more. */
+  /** Cancels all requests for this blob. */
   forget(cid: Cid): void {
     for (const [id, { ask }] of this.#underWay) {
       if (!('cid' in ask) || ask.cid !== cid) continue;

@@ -1,4 +1,4 @@
-/** Which chunks of a blob somebody has. */
+/** A bit set of the chunks of a blob that a node has. */
 export class ChunkSet {
   readonly size: number;
   readonly #bits: Uint8Array;
@@ -29,7 +29,7 @@ export class ChunkSet {
     this.#count++;
   }
 
-  /** A copy as bytes, the first chunk in the lowest bit. */
+  /** Returns a copy of the bits, with the first chunk in the lowest bit. */
   toBytes(): Uint8Array {
     return this.#bits.slice();
   }

@@ -1,11 +1,11 @@
 /**
- * Decides which pieces are compressed before they are sent. A piece is compressed when that takes
- * less time than sending it uncompressed would, and while the line has something else to carry.
+ * Decides which pieces to compress before sending. A piece is compressed if that is faster than
+ * sending it uncompressed and the link has other data to send in the meantime.
  *
- * When a piece does not become smaller, the next ones of that answer are not tried. After many
- * failures in a row the whole blob is sent uncompressed for a while, which becomes longer with each
- * further failure. Otherwise a gigabyte of film would keep the garbage collector busy, since each
- * try takes memory.
+ * After an incompressible piece, the next pieces of the response are not tried. After many
+ * consecutive failures, the whole blob is sent uncompressed for a stretch that grows with each
+ * failure. Every attempt allocates memory, so a gigabyte of video would otherwise keep the garbage
+ * collector busy.
  */
 import type { Cid, NodeId } from '../../../core/lib/ids.ts';
 import type { Compressor } from '../../../ports/compressor.ts';
@@ -25,22 +25,22 @@ import {
 } from '../limits.ts';
 import type { RateLimit } from './rate-limit.ts';
 
-/** What compression has to know about an answer, and what it notes there. */
+/** The fields of a response that compression reads and updates. */
 export interface Compressible {
   readonly to: NodeId;
   readonly cid: Cid;
-  /** Whether the node that asked can decompress. */
+  /** Whether the requesting node supports zstd. */
   readonly zstd: boolean;
   readonly sent: number;
-  /** Up to this offset pieces are sent uncompressed. */
+  /** Pieces before this offset are sent uncompressed. */
   plainUntil: number;
 }
 
-/** A blob whose last compressed piece did not become smaller. */
+/** The back-off state of a blob whose last piece was incompressible. */
 interface Plain {
-  /** How many tries in a row failed. */
+  /** The number of consecutive failed attempts. */
   readonly inVain: number;
-  /** Bytes that are sent uncompressed before the next try. */
+  /** The bytes to send uncompressed before the next attempt. */
   left: number;
 }
 
@@ -49,20 +49,18 @@ export class Compression {
   readonly #compressor: Compressor | undefined;
   readonly #rate: RateLimit;
   readonly #lines = new Map<NodeId, LineRate>();
-  /**
-   * Blobs that compression does not make smaller. The one that was tried longest ago comes first.
-   */
+  /** Incompressible blobs, least recently tried first. */
   readonly #plain = new Map<Cid, Plain>();
   /**
-   * How many times longer than expected compression took lately, because the machine has other
-   * work. At least 1.
+   * The factor by which recent compression was slower than expected because of other load. At least
+   * 1.
    */
   #slowness = 1;
   #slowAt = -Infinity;
   #underWay = 0;
   /**
-   * Pieces that wait to be compressed. Each function returns false when its piece was sent
-   * uncompressed meanwhile.
+   * Pieces queued for compression. Each function returns false if its piece has already been sent
+   * uncompressed.
    */
   readonly #waiting: ((compressor: Compressor) => boolean)[] = [];
 
@@ -73,22 +71,22 @@ export class Compression {
   }
 
   /**
-   * Measures the line to a peer. To be called before more is read for it.
-   * @param queued bytes that the network has not taken yet.
-   * @returns how many bytes may wait there.
+   * Samples the speed of the link to a peer. Call this before reading more data for the peer.
+   * @param queued The bytes in the peer's send queue.
+   * @returns The maximum number of bytes that should be queued.
    */
   look(peer: NodeId, queued: number): number {
     const now = this.#context.now();
     let line = this.#lines.get(peer);
     if (line === undefined) this.#lines.set(peer, (line = new LineRate()));
     line.look(queued, now);
-    // Until the speed of the line is known nothing is compressed, so less is sent ahead.
+    // Nothing is compressed until the link speed is known, so queue less.
     return this.#compressor === undefined || line.bytesPerMs(now) < Infinity
       ? SEND_AHEAD_BYTES
       : SEND_AHEAD_UNKNOWN_BYTES;
   }
 
-  /** @param bytes size of the piece as it was sent. */
+  /** @param bytes The size of the piece on the wire. */
   sent(peer: NodeId, bytes: number): void {
     this.#lines.get(peer)?.sent(bytes);
   }
@@ -98,8 +96,8 @@ export class Compression {
   }
 
   /**
-   * @param done called once, with undefined when the piece is to be sent uncompressed; at once when
-   * compression is not tried.
+   * @param done Called once, with undefined if the piece should be sent uncompressed. Called
+   * synchronously if compression is not attempted.
    */
   compress(
     answer: Compressible,
@@ -136,7 +134,7 @@ export class Compression {
 
   #tried(cid: Cid, becameLess: boolean): void {
     const before = this.#plain.get(cid);
-    // Several peers get this blob, and their tries began together: they count as one.
+    // Concurrent attempts for several peers on the same blob count as one failure.
     if (!becameLess && before !== undefined && before.left > 0) return;
     this.#plain.delete(cid);
     if (becameLess) return;
@@ -158,21 +156,21 @@ export class Compression {
   #took(bytes: number, ms: number): void {
     const now = this.#context.now();
     const factor = ms / compressMs(bytes);
-    // Slowness rises at once and falls gradually, since compressing in vain costs more than leaving
-    // it out.
+    // The estimate rises immediately but falls gradually, because wasted compression costs more
+    // than skipped compression.
     this.#slowness = Math.max(1, factor, (this.#slownessAt(now) + factor) / 2);
     this.#slowAt = now;
   }
 
   /**
-   * The slowness that is assumed now. It is forgotten after a while, since nothing measures it
-   * while nothing is compressed.
+   * Returns the current slowdown factor. It expires after a while, because it is not measured while
+   * nothing is compressed.
    */
   #slownessAt(now: number): number {
     return now - this.#slowAt > SLOWNESS_KNOWN_MS ? 1 : this.#slowness;
   }
 
-  /** @returns how long the piece may wait to be compressed; 0 when that is not worth it. */
+  /** Returns how long the piece may wait for compression; 0 if compression is not worthwhile. */
   #patienceMs({ to, cid, zstd, sent, plainUntil }: Compressible, bytes: number): number {
     if (this.#compressor === undefined || !zstd || sent < plainUntil) return 0;
     const plain = this.#plain.get(cid);
@@ -187,8 +185,8 @@ export class Compression {
     );
     const tookMs = compressMs(bytes);
     if (tookMs >= bytes / lineBytesPerMs) return 0;
-    // The line is busy meanwhile with what is queued before the piece, and compression may well
-    // save half of the piece. The sum is halved, since all of it is an estimate.
+    // The link stays busy with the data queued ahead of this piece, and compression may save half
+    // of the piece. The sum is halved because it is only an estimate.
     const patienceMs =
       (this.#context.ports.transport.queued(to, 'blob') + bytes / 2) / lineBytesPerMs / 2;
     return this.#slownessAt(now) * tookMs < patienceMs ? patienceMs : 0;

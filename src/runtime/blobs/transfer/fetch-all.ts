@@ -1,15 +1,15 @@
-/** Fetches many blobs for one purpose, such as the files of a list. */
+/** Fetches a set of related blobs, such as the files in a file list. */
 import type { Cid } from '../../../core/lib/ids.ts';
 import type { LocalBlobs, FetchOptions } from '../local-blobs.ts';
 import { WISHED_AT_ONCE } from '../limits.ts';
 
 /**
- * Fetches blobs, a bounded number at a time: 100,000 wishes at once would hold up the event loop,
- * and take memory long before it is their turn.
- * @param done called once, when all blobs are here, or with the reason why the first missing one
- * cannot be had. The others are given up then.
- * @param each called for each blob that is here.
- * @returns gives up the blobs that are not here yet. `done` is not called then.
+ * Fetches blobs, queueing a bounded number at a time. Queueing 100,000 at once would block the
+ * event loop and use memory long before it is needed.
+ * @param done Called once, when all blobs are stored or with the first error. An error cancels the
+ * remaining fetches.
+ * @param each Called for each blob once it is stored.
+ * @returns A function that cancels the remaining fetches without calling `done`.
  */
 export function fetchAll(
   blobs: Pick<LocalBlobs, 'fetch'>,
@@ -26,8 +26,8 @@ export function fetchAll(
   let wishing = false;
   const giveUp = (): void => {
     state.over = true;
-    // Wishes that have not begun are ended first. Otherwise each one that ends would let the next
-    // one begin, which asks every peer in vain.
+    // Cancel the queued requests first. Otherwise each cancellation would start the next fetch,
+    // which would query every peer for nothing.
     const open = [...wishes.values()].toReversed();
     wishes.clear();
     for (const takeBack of open) takeBack();
@@ -54,7 +54,10 @@ export function fetchAll(
     );
     if (!ended) wishes.set(cid, takeBack);
   };
-  /** This is a loop and not a recursion, since `fetch` may call back at once. */
+  /**
+   * Queues more blobs. This uses a loop instead of recursion, because `fetch` may call back
+   * synchronously.
+   */
   const more = (): void => {
     if (wishing) return;
     wishing = true;

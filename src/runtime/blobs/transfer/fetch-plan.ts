@@ -1,9 +1,9 @@
 /**
- * Decides which chunk of a blob to ask of which node. It sends no messages.
+ * Decides which chunk of a blob to request from which node. It sends no messages.
  *
- * Nodes that have only a part are asked first. Nodes that have all of it are asked for the chunks
- * that fewest others have. So when five nodes fetch a blob at once, it leaves its origin about
- * once, and they give each other the rest.
+ * Nodes with a partial copy are preferred, and nodes with a full copy are asked for the rarest
+ * chunks. So when five nodes fetch a blob at once, its origin sends it about once and they exchange
+ * the rest.
  */
 import type { NodeId } from '../../../core/lib/ids.ts';
 import { CHUNKS_PER_HOLDER, TAKEN_MS } from '../limits.ts';
@@ -11,20 +11,20 @@ import { ChunkSet } from './chunk-set.ts';
 
 export interface Holder {
   readonly node: NodeId;
-  /** The chunks that the node has; null = all. */
+  /** The chunks that the node has; null means all. */
   chunks: ChunkSet | null;
-  /** How many answers of the node are under way. */
+  /** The number of requests in flight to the node. */
   underWay: number;
-  /** The node is not asked before this time (monotonic ms), since it was busy or too slow. */
+  /** The node was busy or too slow, and gets no requests before this time (monotonic ms). */
   restUntil: number;
-  /** Speed of its answers, bytes a ms, smoothed; 0 = not measured yet. */
+  /** The node's smoothed transfer rate in bytes per millisecond; 0 until measured. */
   speed: number;
 }
 
-/** What a node said of its chunks before their number was known here. */
+/** A node's advertised chunks, kept in raw form because the chunk count may not be known yet. */
 export interface Said {
   readonly size: number;
-  /** A bit for each chunk that the node has; null = all of them. */
+  /** One bit for each chunk that the node has; null means all. */
   readonly chunks: Uint8Array | null;
 }
 
@@ -42,21 +42,21 @@ export class FetchPlan {
   readonly holders = new Map<NodeId, Holder>();
   readonly have: ChunkSet;
   readonly #states: Uint8Array;
-  /** For each chunk, how many of the nodes with only a part have it. */
+  /** For each chunk, the number of nodes with a partial copy that have it. */
   readonly #partial: Uint16Array;
   /**
-   * Chunks that are left to other nodes for a while, which are getting them from a node that has
-   * all; until when (monotonic ms).
+   * Chunks that another peer is fetching from a node with a full copy. They are not requested from
+   * such a node before `until` (monotonic ms).
    */
   readonly #taken = new Map<number, { readonly node: NodeId; readonly until: number }>();
   readonly #chance: () => number;
   /**
-   * Where the search for a chunk begins. It is drawn anew each time, so that nodes that search at
-   * the same time find different chunks.
+   * The chunk at which the search starts. It is chosen randomly each time, so that nodes fetching
+   * concurrently pick different chunks.
    */
   #start = 0;
 
-  /** @param chance gives a number in [0, 1). */
+  /** @param chance Returns a random number in [0, 1). */
   constructor(chunkCount: number, chance: () => number) {
     this.chunkCount = chunkCount;
     this.have = new ChunkSet(chunkCount);
@@ -69,7 +69,10 @@ export class FetchPlan {
     return this.have.isFull;
   }
 
-  /** Takes in which chunks a node has. @param chunks null = all of them. */
+  /**
+   * Records which chunks a node has.
+   * @param chunks Null means all.
+   */
   holds(node: NodeId, chunks: ChunkSet | null): void {
     const holder = this.holders.get(node);
     if (holder === undefined)
@@ -94,15 +97,16 @@ export class FetchPlan {
   }
 
   /**
-   * Another node is getting this chunk from a node that has all of them. Soon it can be had there.
+   * Records that `node` is fetching this chunk from a node with a full copy, and will soon be able
+   * to serve it.
    */
   taken(node: NodeId, chunk: number, now: number): void {
     if (chunk < this.chunkCount) this.#taken.set(chunk, { node, until: now + TAKEN_MS });
   }
 
   /**
-   * The node has nothing any more, or is not connected. The caller gives back the chunks that it
-   * was asked for.
+   * Removes a node that disconnected or no longer has the blob. The caller must release the chunks
+   * requested from it.
    */
   lost(node: NodeId): void {
     for (const [chunk, taken] of this.#taken) if (taken.node === node) this.#taken.delete(chunk);
@@ -113,9 +117,9 @@ export class FetchPlan {
   }
 
   /**
-   * Chooses what to ask for next. The caller confirms it with `asked`.
-   * @param shared whether other nodes fetch the blob, too. Then a node that has all of it is asked
-   * for one chunk at a time, so that fewer nodes choose the same chunks.
+   * Chooses the next chunk and node to request. The caller confirms the choice with `asked`.
+   * @param shared Whether other nodes are fetching the blob too. If so, a node with a full copy
+   * gets one request at a time, so that fewer nodes pick the same chunks.
    */
   next(now: number, shared: boolean): Pick | undefined {
     this.#start = Math.floor(this.#chance() * this.chunkCount);
@@ -142,32 +146,33 @@ export class FetchPlan {
     this.holders.get(node)!.underWay++;
   }
 
-  /** An answer of this node has ended, well or not. */
+  /** Records that a request to this node has ended, successfully or not. */
   answered(node: NodeId): void {
     const holder = this.holders.get(node);
     if (holder !== undefined && holder.underWay > 0) holder.underWay--;
   }
 
-  /** @param speed speed of its last answer, bytes a ms. */
+  /** @param speed The rate of the node's last response, in bytes per millisecond. */
   measured(node: NodeId, speed: number): void {
     const holder = this.holders.get(node);
     if (holder !== undefined)
       holder.speed = holder.speed === 0 ? speed : 0.7 * holder.speed + 0.3 * speed;
   }
 
-  /** The chunk did not come, and has to be asked for again. */
+  /** Marks a requested chunk as not received, so that it is requested again. */
   missing(chunk: number): void {
     if (this.#states[chunk] === ASKED) this.#states[chunk] = MISSING;
   }
 
-  /** The chunk is here, checked and stored. */
+  /** Marks a chunk as verified and stored. */
   here(chunk: number): void {
     this.#states[chunk] = HERE;
     this.have.add(chunk);
   }
 
   /**
-   * A chunk from this node was damaged. It is not asked for it again, even if it has all others.
+   * Records that the node sent a corrupt chunk. That chunk is not requested from it again, but
+   * others are.
    */
   damaged(node: NodeId, chunk: number): void {
     const holder = this.holders.get(node);
@@ -178,7 +183,7 @@ export class FetchPlan {
     this.holds(node, left);
   }
 
-  /** Whether any node has a chunk that is missing here. */
+  /** Whether any node has a chunk that is still missing locally. */
   get hopeful(): boolean {
     for (const holder of this.holders.values())
       if (holder.underWay > 0 || this.#chunkFor(holder, Infinity) !== undefined) return true;
@@ -186,8 +191,8 @@ export class FetchPlan {
   }
 
   /**
-   * Finds the rarest chunk, from the present starting point on. A node that has all chunks is not
-   * asked for one that another node is about to have.
+   * Finds the rarest missing chunk, searching from the current start. A node with a full copy is
+   * not asked for a chunk that another peer is about to have.
    */
   #chunkFor(holder: Holder, now: number): number | undefined {
     let best: number | undefined;
@@ -217,8 +222,7 @@ export class FetchPlan {
 }
 
 /**
- * Orders nodes: those with only a part first, then those with the fewest answers under way, then
- * the fastest.
+ * Ranks a node: partial copies first, then the fewest requests in flight, then the highest speed.
  */
 function rankOf({ chunks, underWay, speed }: Holder): number {
   return (chunks === null ? 0 : 1000) - underWay * 10 + Math.min(9, speed / 1_000_000);

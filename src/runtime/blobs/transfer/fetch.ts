@@ -1,7 +1,7 @@
 /**
- * Fetches one blob: its manifest if it has one, then what an earlier try left on the disk, then the
- * missing chunks from other nodes. Each chunk is compared with its digest before it is stored
- * (`#intactChunk`). When a part is read back later, it is compared again.
+ * Fetches one blob: first its manifest, if it has one, then any chunks that an earlier attempt left
+ * on disk, then the missing chunks from other nodes. Each chunk is checked against its digest
+ * before it is stored (`#intactChunk`), and again when a partial download is resumed.
  */
 import { equalBytes } from '../../../core/lib/bytes.ts';
 import type { Cid, NodeId } from '../../../core/lib/ids.ts';
@@ -31,23 +31,23 @@ export interface FetchInit extends HolderSearchInit {
   readonly store: BlobStore;
   readonly asks: Asks;
   /**
-   * Sets memory aside; all fetches share it. @returns false when there is none for so many bytes
-   * now.
+   * Reserves memory from the budget shared by all fetches. Returns false if not enough is
+   * available.
    */
   readonly take: (bytes: number) => boolean;
   readonly giveBack: (bytes: number) => void;
-  /** Makes room on the disk. It calls back at once when there is enough. */
+  /** Frees disk space. It calls back synchronously if there is already enough. */
   readonly room: BlobRoom;
   readonly done: (error: SkeinError | undefined, size: number) => void;
 }
 
-/** Most bytes of a manifest besides its digests. */
+/** The maximum size of a manifest, excluding its digests. */
 const MANIFEST_HEAD_BYTES = 64;
 
 /** A blob whose size and digests are known. */
 interface Known {
   readonly layout: BlobLayout;
-  /** Undefined for a blob of a single chunk. */
+  /** Undefined for a single-chunk blob. */
   readonly manifest: Uint8Array | undefined;
 }
 
@@ -57,13 +57,15 @@ interface Fetching extends Known {
 }
 
 /**
- *     learning ⇄ asking for its manifest
- *        ↑ ↓
- *        │ admitting (room is made on the disk) → resuming (what an earlier try left is looked at)
- *        │                                            ↓
- *        └── the size was wrong ────────────────── fetching → finishing → over
+ * The states of a fetch:
  *
- * From each state it may be over: when it has failed, or nobody wants the blob any more.
+ *     learning ⇄ asking (request the manifest)
+ *        ↑ ↓
+ *        │ admitting (free disk space) → resuming (check a partial download)
+ *        │                                   ↓
+ *        └── the size was wrong ───────── fetching → finishing → over
+ *
+ * Any state can move to `over` if the fetch fails or is cancelled.
  */
 type State =
   | { readonly name: 'learning' | 'asking' | 'over' }
@@ -76,12 +78,12 @@ export class Fetch {
   #state: State = { name: 'learning' };
   readonly #said = new Map<NodeId, Said>();
   readonly #search: HolderSearch;
-  /** Nodes that are told of each chunk that arrives. */
+  /** Nodes that are notified of each chunk that arrives. */
   readonly #interested = new Set<NodeId>();
   readonly #trust = new Trust();
-  /** Last time at which somebody was known to have what is missing here. */
+  /** The last time at which a source for the missing data was known. */
   #hopeAt: number;
-  /** Chunks that were asked for and are not stored yet. */
+  /** The number of chunks requested but not stored yet. */
   #underWay = 0;
   #bytesTaken = 0;
 
@@ -96,14 +98,14 @@ export class Fetch {
     return this.#init.cid;
   }
 
-  /** The size that the disk made room for, and how much of it is not filled yet. */
+  /** The disk space reserved for the blob, and how much of it is still unused. */
   get room(): { readonly size: number; readonly left: number } {
     const state = this.#state;
     const size = 'layout' in state && state.name !== 'admitting' ? state.layout.size : 0;
     return { size, left: Math.max(0, size - (this.progress?.bytesHere ?? 0)) };
   }
 
-  /** Chunks that are here, and size; undefined before that is known. */
+  /** The stored chunks and the blob's size; undefined until the download has started. */
   get progress():
     | { readonly have: ChunkSet; readonly size: number; readonly bytesHere: number }
     | undefined {
@@ -113,7 +115,7 @@ export class Fetch {
     return { have, size, bytesHere: Math.min(size, have.count * BLOB_CHUNK_BYTES) };
   }
 
-  /** Memory of the chunks that are under way. */
+  /** The memory reserved for chunks in flight. */
   get bytesTaken(): number {
     return this.#bytesTaken;
   }
@@ -126,7 +128,7 @@ export class Fetch {
     return 'plan' in this.#state ? this.#state.plan : undefined;
   }
 
-  /** Nobody wants the blob any more. What arrived stays on the disk for the next time. */
+  /** Cancels the fetch. Chunks already received stay on disk for the next attempt. */
   stop(): void {
     this.#state = { name: 'over' };
     this.#init.asks.forget(this.cid);
@@ -138,8 +140,8 @@ export class Fetch {
     const now = this.#init.context.now();
     this.#find(now);
     const state = this.#state;
-    // The size of a small file is only what a peer said. When none of those that said it has the
-    // file, others may be right.
+    // A small file's size is only a peer's claim. If no peer that reported this size has the file,
+    // start over, because other peers may report the correct size.
     if (
       state.name === 'fetching' &&
       state.manifest === undefined &&
@@ -154,23 +156,22 @@ export class Fetch {
 
   /** Asks other nodes whether they have the blob. */
   #find(now: number): void {
-    // An announcement of new chunks may have been missed, so all nodes are asked again when none is
-    // known to have what is missing.
+    // A chunk announcement may have been missed, so query all peers again when no source is known.
     const settled = this.#hopeful;
     this.#search.ask(now, (peer) => !(settled && this.#said.has(peer)) && this.#trust.has(peer));
   }
 
-  /** Whether some node is known to have what is missing here. */
+  /** Whether some node is known to have data that is missing locally. */
   get #hopeful(): boolean {
     return this.#underWay > 0 || this.#state.name === 'asking' || this.#plan?.hopeful === true;
   }
 
-  /** Whether a node has to be found. While this disk is looked at, nobody is needed. */
+  /** Whether the fetch currently needs a source. It does not while it works on the local disk. */
   get #seeks(): boolean {
     return this.#state.name === 'learning' || this.#state.name === 'fetching';
   }
 
-  // ── What others say ────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Messages from peers ──
 
   had(from: NodeId, { size, chunks }: Extract<BlobMessage, { type: 'have' }>): void {
     if (!this.#trust.has(from)) return;
@@ -194,10 +195,7 @@ export class Fetch {
     this.#plan?.taken(peer, chunk, this.#init.context.now());
   }
 
-  /**
-   * Another node is fetching the blob, too: it will have chunks that are missing here, and wants
-   * those that are here.
-   */
+  /** Records that a peer is fetching the same blob, so the two nodes can exchange chunks. */
   wantedBy(peer: NodeId): void {
     if (this.#interested.size < INTERESTED_MAX) this.#interested.add(peer);
     if (!this.#said.has(peer)) this.#search.forget(peer);
@@ -231,15 +229,15 @@ export class Fetch {
     else if (this.#state.name === 'fetching') this.#askChunks(this.#state);
   }
 
-  /** Runs a flow, which ends where it waits as soon as the fetch is over. */
+  /** Runs a flow that is abandoned at its next wait once the fetch is over. */
   #run(flow: Flow): void {
     run(flow, { wanted: () => this.#state.name !== 'over' });
   }
 
   #learn(): void {
     if (readCid(this.cid)?.kind === 'raw') {
-      // A node that has only a part of a single chunk has nothing yet, and is looking for it, too.
-      // Two such nodes would wait for each other for ever.
+      // A node with a partial copy of a single-chunk blob has no data and is searching too. Two
+      // such nodes would wait for each other forever.
       for (const { size, chunks } of this.#said.values())
         if (chunks === null && size <= BLOB_CHUNK_BYTES)
           return this.#run(
@@ -260,7 +258,7 @@ export class Fetch {
     );
     if (typeof answer !== 'string' && equalBytes(answer.digest, readCid(cid)!.digest)) {
       const known = this.#read(answer.bytes);
-      // The bytes have the right digest and are no manifest, so no node has a better one.
+      // The bytes match the CID but are not a valid manifest, so no other node can do better.
       return known instanceof SkeinError ? this.#fail(known) : yield* this.#prepare(known);
     }
     if (typeof answer !== 'string') {
@@ -287,7 +285,7 @@ export class Fetch {
     }
   }
 
-  /** Makes room on the disk, and finds out what is missing there. */
+  /** Frees disk space and determines which chunks are missing. */
   *#prepare(known: Known): Flow {
     const { layout } = known;
     this.#state = { name: 'admitting', ...known };
@@ -301,10 +299,10 @@ export class Fetch {
     this.#state = { name: 'resuming', ...known };
     const { context } = this.#init;
     const plan = new FetchPlan(layout.chunkCount, () => context.ports.random.float());
-    // Fetching a single chunk is as quick as looking for it on the disk.
+    // Fetching a single chunk is as fast as checking for it on disk.
     if (layout.chunkCount > 1) {
       yield* this.#resume(layout, plan);
-      // No node was looked for during that time.
+      // The time spent on the disk does not count toward the search timeout.
       this.#hopeAt = context.now();
     }
     this.#state = { name: 'fetching', ...known, plan };
@@ -312,7 +310,7 @@ export class Fetch {
     this.#go();
   }
 
-  /** Looks at the chunks that an earlier try has left on the disk. */
+  /** Verifies the chunks that an earlier attempt left on disk. */
   *#resume(layout: BlobLayout, plan: FetchPlan): Flow {
     const { store } = this.#init;
     for (let chunk = 0; chunk < layout.chunkCount; chunk++) {
@@ -345,10 +343,7 @@ export class Fetch {
     }
   }
 
-  /**
-   * Fetches one chunk: asks for it, compares it with its digest, stores it, and tells the nodes
-   * that want it.
-   */
+  /** Requests one chunk, verifies it, stores it and notifies interested peers. */
   *#fetchChunk({ plan, layout }: Fetching, pick: Pick, bytesMax: number): Flow {
     const { cid } = this;
     const { node, chunk } = pick;
@@ -359,7 +354,7 @@ export class Fetch {
     const bytes = this.#intactChunk(plan, layout, pick, answer);
     if (bytes === undefined) plan.missing(chunk);
     else {
-      // The next chunk is fetched while this one is written.
+      // Fetch the next chunk while this one is written.
       this.#go();
       const error = yield* this.#store(plan, chunk, bytes);
       if (error !== undefined) return this.#fail(this.#notStored(error));
@@ -373,7 +368,8 @@ export class Fetch {
   }
 
   /**
-   * The bytes of a chunk if they fit its digest. If not, the node that sent them is trusted less.
+   * Returns the bytes of a chunk if they match its digest. Otherwise records a failure against the
+   * sender.
    */
   #intactChunk(
     plan: FetchPlan,
@@ -397,7 +393,7 @@ export class Fetch {
       : this.#damaged(plan, pick, 'does not fit its digest');
   }
 
-  /** @returns why the chunk could not be stored. */
+  /** Writes a chunk, evicting blobs if the disk is full. Returns the error if the write fails. */
   *#store(plan: FetchPlan, chunk: number, bytes: Uint8Array): Flow<Error | undefined> {
     const { store, asks, room } = this.#init;
     for (;;) {
@@ -410,7 +406,7 @@ export class Fetch {
         else store.writePart(this.cid, chunk * BLOB_CHUNK_BYTES, bytes, written);
       });
       if (error === undefined || !isDiskFull(error)) return error;
-      // Each try has removed something, so this comes to an end.
+      // The loop terminates because every retry has evicted something.
       const freed = yield* wait<boolean>((done) => room.squeeze(bytes.byteLength, done));
       if (!freed) return error;
     }
@@ -425,7 +421,7 @@ export class Fetch {
       { cid: this.cid, from: node, chunk },
     );
     send(node, { type: 'doubt', cid: this.cid, chunk });
-    // A node whose only chunk is damaged does not have the blob.
+    // A node whose only chunk is corrupt does not have the blob.
     if (!this.#trust.wrong(node) || plan.chunkCount === 1) this.hadNot(node);
     else plan.damaged(node, chunk);
   }
@@ -445,7 +441,7 @@ export class Fetch {
     const { layout, manifest } = state;
     const end = (error?: Error): void =>
       this.#init.done(error === undefined ? undefined : this.#notStored(error), layout.size);
-    // A single chunk was stored as a complete file.
+    // A single chunk was already stored as a complete file.
     if (layout.chunkCount === 1) end();
     else this.#init.store.finish(this.cid, layout.size, manifest, end);
   }

@@ -1,4 +1,4 @@
-/** Asks other nodes whether they have a blob, again and again until somebody who fetches it knows enough. */
+/** Repeatedly queries peers for a blob until the fetch has found enough sources. */
 import type { Cid, NodeId } from '../../../core/lib/ids.ts';
 import type { BlobMessage } from '../../../protocol/blob-codec.ts';
 import type { NodeContext } from '../../context.ts';
@@ -15,7 +15,7 @@ export interface HolderSearchInit {
 export class HolderSearch {
   readonly #init: HolderSearchInit;
   readonly #startedAt: number;
-  /** When each peer was asked last. */
+  /** When each peer was last queried. */
   readonly #askedAt = new Map<NodeId, number>();
 
   constructor(init: HolderSearchInit) {
@@ -23,7 +23,7 @@ export class HolderSearch {
     this.#startedAt = init.context.now();
   }
 
-  /** @param isWanted whether the answer of this peer would be of use. */
+  /** @param isWanted Whether a response from this peer would be useful. */
   ask(now: number, isWanted: (peer: NodeId) => boolean): void {
     const { cid, send } = this.#init;
     for (const peer of this.#peers()) {
@@ -32,14 +32,14 @@ export class HolderSearch {
     }
   }
 
-  /** The next round asks this peer at once. */
+  /** Makes the next round query this peer immediately. */
   forget(peer: NodeId): void {
     this.#askedAt.delete(peer);
   }
 
   /**
-   * Whom to ask whether they have the blob. For a moment only those that should have it are asked:
-   * with many small files all others need not hear of them.
+   * Returns the peers to query. At first only the expected holders are queried, to avoid
+   * broadcasting a query for each of many small files.
    */
   #peers(): readonly NodeId[] {
     const { context, holders } = this.#init;

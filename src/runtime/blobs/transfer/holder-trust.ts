@@ -1,14 +1,14 @@
 /**
- * Which nodes a fetch may still ask. A node that says that it has a blob and does not give it is
- * asked no more after a while, or the fetch would never end.
+ * Tracks which nodes a fetch may still use. A node that advertises a blob but repeatedly fails to
+ * deliver it is excluded; otherwise the fetch would never end.
  */
 import type { NodeId } from '../../../core/lib/ids.ts';
 import { DAMAGED_CHUNKS_MAX, FAULTS_MAX } from '../limits.ts';
 
 export class Trust {
-  /** How many answers each node has failed to give since its last good one. */
+  /** The number of consecutive failed requests to each node. */
   readonly #faults = new Map<NodeId, number>();
-  /** How many damaged chunks came from each node. */
+  /** The number of corrupt chunks received from each node. */
   readonly #wrong = new Map<NodeId, number>();
   readonly #lost = new Set<NodeId>();
 
@@ -16,12 +16,12 @@ export class Trust {
     return !this.#lost.has(node);
   }
 
-  /** Counts an answer that did not come. @returns false when the node is asked no more. */
+  /** Counts a failed request. Returns false if the node is now excluded. */
   fault(node: NodeId): boolean {
     return this.#count(this.#faults, node, FAULTS_MAX);
   }
 
-  /** Counts a damaged chunk. @returns false when the node is asked no more. */
+  /** Counts a corrupt chunk. Returns false if the node is now excluded. */
   wrong(node: NodeId): boolean {
     return this.#count(this.#wrong, node, DAMAGED_CHUNKS_MAX);
   }
@@ -30,7 +30,9 @@ export class Trust {
     this.#faults.delete(node);
   }
 
-  /** Forgets a node that is gone. If it comes back, it may have been repaired. */
+  /**
+   * Resets the record of a disconnected node, which may have been repaired by the time it returns.
+   */
   forget(node: NodeId): void {
     this.#faults.delete(node);
     this.#wrong.delete(node);

@@ -1,6 +1,6 @@
 /**
- * Measures how fast the line to one peer is: by how much the queue shrinks while bytes wait in it.
- * A line without a queue says nothing about its speed.
+ * Measures the speed of the link to one peer from the rate at which its send queue drains. The
+ * speed cannot be measured while the queue is empty.
  */
 import {
   LINE_KNOWN_MS,
@@ -12,7 +12,7 @@ import {
 export class LineRate {
   #bytesPerMs = 0;
   #measuredAt = -Infinity;
-  /** Begin of the present measurement, and how many bytes were in the queue then. */
+  /** The start time of the current sample. `#stood` is the queue size at that time. */
   #since = 0;
   #stood = 0;
   #sent = 0;
@@ -22,12 +22,14 @@ export class LineRate {
   }
 
   /**
-   * To be called before more is sent. @param queued bytes in the queue. @param now monotonic ms.
+   * Samples the queue. Call this before sending more.
+   * @param queued The bytes in the queue.
+   * @param now Monotonic ms.
    */
   look(queued: number, now: number): void {
     const taken = this.#stood + this.#sent - queued;
     const tookMs = now - this.#since;
-    // The queue may have been empty in between, so the measurement begins anew.
+    // The queue may have run empty in between, so restart the sample.
     if (this.#stood < LINE_STANDING_BYTES || queued < LINE_STANDING_BYTES)
       return this.#begin(queued, now);
     if (tookMs < LINE_SAMPLE_MS || taken < LINE_SAMPLE_BYTES) return;
@@ -43,7 +45,7 @@ export class LineRate {
     this.#sent = 0;
   }
 
-  /** Speed of the line; Infinity when it is not known, or was measured too long ago. */
+  /** Returns the link speed, or Infinity if it is unknown or the measurement has expired. */
   bytesPerMs(now: number): number {
     if (this.#bytesPerMs > 0 && now - this.#measuredAt > LINE_KNOWN_MS) this.#bytesPerMs = 0;
     return this.#bytesPerMs === 0 ? Infinity : this.#bytesPerMs;

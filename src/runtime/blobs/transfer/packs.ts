@@ -1,7 +1,7 @@
 /**
- * Fetches many small blobs in one answer, a pack. Fetched alone, each would take a question to find
- * it, another for its bytes and an answer, which is more work than its bytes are. A node puts those
- * into the pack that it has; the others are fetched alone.
+ * Fetches many small blobs in a single response, called a pack. Fetching each one individually
+ * takes a lookup, a request and a response, which costs more than its data. The sender includes the
+ * blobs that it has, and the rest are fetched individually.
  */
 import { equalBytes } from '../../../core/lib/bytes.ts';
 import type { Cid, NodeId } from '../../../core/lib/ids.ts';
@@ -20,20 +20,20 @@ export interface PacksInit {
   readonly asks: Asks;
   readonly send: (to: NodeId, message: BlobMessage) => boolean;
   readonly room: () => BlobRoom;
-  /** Whether anybody still wants the blob. */
+  /** Whether the blob is still requested. */
   readonly isWanted: (cid: Cid) => boolean;
-  /** Called for each blob that is complete in the store. */
+  /** Called for each blob once it is completely stored. */
   readonly added: (cid: Cid, size: number) => void;
   readonly ended: (node: NodeId, rest: Rest) => void;
 }
 
-/** Blobs that were asked for and did not come in the pack. */
+/** The requested blobs that a pack did not contain. */
 export interface Rest {
-  /** Blobs for which there was no room in the pack. */
+  /** Blobs that did not fit in the pack. */
   readonly left: readonly Cid[];
-  /** Blobs that the asked node does not have. */
+  /** Blobs that the sender does not have. */
   readonly absent: readonly Cid[];
-  /** Blobs that cannot be had in packs. */
+  /** Blobs that must be fetched individually. */
   readonly failed: readonly Cid[];
 }
 
@@ -48,8 +48,8 @@ export type PackSource = Pick<Packs, 'underWay' | 'giver' | 'givers' | 'ask'>;
 export class Packs {
   readonly #init: PacksInit;
   /**
-   * Nodes that did not answer when they were asked for a pack. Until this time (monotonic ms) they
-   * are asked for none.
+   * Nodes that did not answer a pack request. They get no pack requests until this time (monotonic
+   * ms).
    */
   readonly #restUntil = new Map<NodeId, number>();
   #underWay = 0;
@@ -58,18 +58,18 @@ export class Packs {
     this.#init = init;
   }
 
-  /** How many packs were asked for and are not stored yet. */
+  /** The number of packs requested but not stored yet. */
   get underWay(): number {
     return this.#underWay;
   }
 
-  /** The node that last gave a small file, if it may be asked for packs. */
+  /** The node that most recently served a small file, if it is eligible for pack requests. */
   get giver(): NodeId | undefined {
     const { giver } = this.#init.asks;
     return giver === undefined || this.#rests(giver) ? undefined : giver;
   }
 
-  /** Connected nodes that may be asked for packs. */
+  /** Returns the connected nodes that are eligible for pack requests. */
   givers(): NodeId[] {
     return this.#init.context.ports.transport.peers().filter((peer) => !this.#rests(peer));
   }
@@ -82,7 +82,10 @@ export class Packs {
     this.#restUntil.delete(peer);
   }
 
-  /** @param cids blobs of one chunk each. */
+  /**
+   * Requests a pack.
+   * @param cids Single-chunk blobs.
+   */
   ask(node: NodeId, cids: readonly Cid[]): void {
     this.#underWay++;
     this.#init.asks.ask({
@@ -96,7 +99,7 @@ export class Packs {
   #came(node: NodeId, cids: readonly Cid[], answer: Answered | AskFailure): void {
     const files = typeof answer === 'string' ? [] : this.#read(answer.bytes).slice(0, cids.length);
     if (answer === 'stalled') this.#restUntil.set(node, this.#init.context.now() + PACK_REST_MS);
-    // An empty pack would be asked for again and again.
+    // Treat an empty pack as a failure, or it would be requested again forever.
     if (files.length === 0) return this.#end(node, { left: [], absent: [], failed: cids });
     const arrived: Arrived[] = [];
     const absent: Cid[] = [];
@@ -136,8 +139,8 @@ export class Packs {
   }
 
   /**
-   * Stores the blobs of a pack. One that the disk does not take is fetched alone, since a fetch
-   * knows what to do about a full disk.
+   * Stores the blobs of a pack. A blob that cannot be written is fetched individually, because
+   * `Fetch` can handle a full disk.
    */
   #store(node: NodeId, arrived: readonly Arrived[], rest: Rest): void {
     const { store, added, room } = this.#init;

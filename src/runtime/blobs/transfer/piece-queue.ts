@@ -1,7 +1,7 @@
 /**
- * Holds back pieces that have to be decompressed. A few bytes may become a whole piece, and a frame
- * of zeros hundreds of them. About one piece is decompressed a turn, so that heartbeats pass in
- * between. Later pieces wait in their order.
+ * Queues pieces for decompression. A few bytes can expand to a whole piece, and one frame of zeros
+ * to hundreds. About one piece is decompressed per event loop turn, so that heartbeats are not
+ * delayed. Later pieces wait in order.
  */
 import type { NodeId } from '../../../core/lib/ids.ts';
 import { BLOB_PIECE_BYTES } from '../../../protocol/limits.ts';
@@ -19,7 +19,7 @@ export class PieceQueue {
   readonly #take: (from: NodeId, piece: Piece) => void;
   #waiting: Waiting[] = [];
   #waitingBytes = 0;
-  /** Bytes that were decompressed in this turn. */
+  /** The bytes decompressed in the current turn. */
   #taken = 0;
   #planned = false;
 
@@ -28,7 +28,7 @@ export class PieceQueue {
     this.#take = take;
   }
 
-  /** @returns false when too much waits and the piece was dropped. */
+  /** Processes or queues a piece. Returns false if the queue is full and the piece was dropped. */
   add(from: NodeId, piece: Piece): boolean {
     if (this.#waiting.length === 0 && this.#fits(piece)) {
       this.#now({ from, piece });
@@ -37,7 +37,7 @@ export class PieceQueue {
     const cost = piece.bytes.byteLength + PIECE_COST_BYTES;
     if (this.#waitingBytes + cost > PIECES_WAITING_BYTES_MAX) return false;
     this.#waitingBytes += cost;
-    // The bytes are part of a frame, whose memory is used again after this call.
+    // Copy the bytes, because the frame's buffer is reused after this call.
     this.#waiting.push({ from, piece: { ...piece, bytes: piece.bytes.slice() } });
     return true;
   }

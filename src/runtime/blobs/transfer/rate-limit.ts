@@ -1,26 +1,26 @@
-/** Limits how many bytes of blobs this node sends in a second, to all peers together. */
+/** Limits this node's total blob upload rate across all peers. */
 
-/** How much may be sent at once after a pause, as time at the full rate. */
+/** The burst allowed after an idle period, expressed as time at the full rate. */
 const BURST_MS = 250;
 
 export class RateLimit {
   readonly #bytesPerMs: number;
   #freeAt = -Infinity;
 
-  /** @param bytesPerSecond 0 = no limit. */
+  /** @param bytesPerSecond 0 means unlimited. */
   constructor(bytesPerSecond: number) {
     this.#bytesPerMs = bytesPerSecond / 1000;
   }
 
-  /** The limit; Infinity when there is none. */
+  /** The rate limit; Infinity if there is none. */
   get bytesPerMs(): number {
     return this.#bytesPerMs === 0 ? Infinity : this.#bytesPerMs;
   }
 
   /**
-   * Counts the bytes if they may be sent now.
-   * @param now monotonic ms.
-   * @returns 0, or how long to wait before asking again, ms.
+   * Charges the bytes to the limit if they may be sent now.
+   * @param now Monotonic ms.
+   * @returns 0 on success, or the milliseconds to wait before trying again.
    */
   take(now: number, bytes: number): number {
     if (this.#bytesPerMs === 0) return 0;
@@ -31,8 +31,8 @@ export class RateLimit {
   }
 
   /**
-   * Counts further bytes that are sent with those just taken. A negative number takes some back,
-   * after compression.
+   * Charges extra bytes that are sent with those just taken. A negative number refunds bytes saved
+   * by compression.
    */
   add(bytes: number): void {
     if (this.#bytesPerMs > 0) this.#freeAt += bytes / this.#bytesPerMs;

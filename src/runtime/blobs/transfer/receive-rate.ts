@@ -1,32 +1,35 @@
 /**
- * Measures how fast this node receives blobs. The planner needs it to estimate how long inputs take
- * to come. Only fetches that happen anyway are measured.
+ * Measures this node's blob download rate, which the planner uses to estimate how long inputs take
+ * to arrive. It only observes regular fetches and sends no probes.
  */
 import { RATE_ANSWER_BYTES_MIN, RATE_SAMPLE_BYTES, RATE_WEIGHT } from '../limits.ts';
 
 export class ReceiveRate {
   #bytesPerSecond = 0;
-  /** Large answers that are under way. */
+  /** The number of large responses in flight. */
   #answers = 0;
-  /** The present measurement: when answers began to come, ms of earlier answers, and bytes. */
+  /**
+   * The current sample: when the link last became busy, the busy time before that, and the bytes
+   * received.
+   */
   #since = 0;
   #busyMs = 0;
   #bytes = 0;
 
-  /** Speed in bytes a second; 0 = not measured yet. */
+  /** The download rate; 0 until measured. */
   get bytesPerSecond(): number {
     return Math.round(this.#bytesPerSecond);
   }
 
   /**
-   * Whether an answer of this size is measured. A short one tells how long a question takes, and
-   * not how fast bytes come.
+   * Whether a response of this size is measured. A small one reflects latency rather than
+   * throughput.
    */
   counts(bytesMax: number): boolean {
     return bytesMax >= RATE_ANSWER_BYTES_MIN;
   }
 
-  /** @param now monotonic ms. */
+  /** @param now Monotonic ms. */
   began(now: number): void {
     if (this.#answers++ === 0) this.#since = now;
   }

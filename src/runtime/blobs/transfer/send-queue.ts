@@ -1,17 +1,17 @@
 /**
- * Answers that wait to be sent to one peer. Blobs take turns, so that a small one does not wait for
- * a large one. Answers about the same blob are finished one after the other, so that a node that
- * asked for two chunks can store one while the other comes.
+ * Queues the responses for one peer. Blobs are served round-robin, so a small one does not wait for
+ * a large one. Responses for the same blob are sent in sequence, so a node that requested two
+ * chunks can store the first while the second arrives.
  */
 
 export interface Turn {
   readonly id: number;
-  /** Answers with the same word take one turn together: mostly the blob. */
+  /** The round-robin key, usually the blob's CID. Responses with the same key share one turn. */
   readonly turn: string;
 }
 
 export class Turns<T extends Turn> {
-  /** The answers of each blob, in their order. The blob whose turn it is comes first. */
+  /** The queued responses of each blob, in order. The first blob is served next. */
   readonly #blobs = new Map<string, T[]>();
   #count = 0;
 
@@ -19,7 +19,7 @@ export class Turns<T extends Turn> {
     return this.#count;
   }
 
-  /** Adds an answer behind the others about its blob. */
+  /** Appends a response to its blob's queue. */
   add(answer: T): void {
     const list = this.#blobs.get(answer.turn);
     if (list === undefined) this.#blobs.set(answer.turn, [answer]);
@@ -27,7 +27,7 @@ export class Turns<T extends Turn> {
     this.#count++;
   }
 
-  /** Puts back an answer of which a piece was sent. Its blob has its next turn after all others. */
+  /** Requeues a partly sent response, and moves its blob to the end of the rotation. */
   putBack(answer: T): void {
     const list = this.#blobs.get(answer.turn) ?? [];
     list.unshift(answer);
@@ -42,8 +42,8 @@ export class Turns<T extends Turn> {
   }
 
   /**
-   * Takes out the first answer of the blob whose turn it is. The blob's other answers wait until it
-   * is put back, or until all other blobs had their turn.
+   * Removes and returns the first response of the next blob. That blob's other responses wait until
+   * this one is put back or all other blobs have had a turn.
    */
   take(): T | undefined {
     for (const [turn, list] of this.#blobs) {

@@ -1,7 +1,7 @@
 /**
- * Gives other nodes the blobs that are here. The next piece for a peer is read when the network has
- * taken the one before it, so a slow peer costs no memory. Blobs take turns, so that a small file
- * does not wait for a large one.
+ * Serves local blobs to other nodes. The next piece for a peer is read only when the network has
+ * accepted the previous one, so a slow peer does not consume memory. Blobs are served round-robin,
+ * so a small file does not wait for a large one.
  */
 import type { Cid, NodeId } from '../../../core/lib/ids.ts';
 import type { BlobStore } from '../../../ports/blobs.ts';
@@ -26,15 +26,18 @@ export interface ServerInit {
   readonly store: BlobStore;
   readonly rate: RateLimit;
   readonly send: (to: NodeId, message: BlobMessage) => boolean;
-  /** Size of the blob if this chunk of it is here, else undefined. Asking counts as a use, except for a repair. */
+  /**
+   * Returns the blob's size if this chunk is stored locally, otherwise undefined. The call counts
+   * as a use of the blob, except for repairs.
+   */
   readonly size: (cid: Cid, chunk: number, repair: boolean) => number | undefined;
-  /** Called when a blob that should be here could not be read. */
+  /** Called when a blob in the index could not be read. */
   readonly unread: (cid: Cid) => void;
-  /** The manifest of a blob that is still being fetched: it is in memory only. */
+  /** Returns the manifest of a blob that is still being fetched, which exists only in memory. */
   readonly manifest: (cid: Cid) => Uint8Array | undefined;
 }
 
-/** A blob that was asked for in a pack: its size, or why it is not in the pack. */
+/** A blob requested in a pack, with its size or the reason it is omitted. */
 interface Packed {
   readonly cid: Cid;
   readonly size: number | 'absent' | 'large';
@@ -43,31 +46,28 @@ interface Packed {
 interface Answer extends Compressible {
   readonly id: number;
   /**
-   * What the answer takes turns as: its blob. All packs together count as one blob, and so do all
-   * manifests, so that only one of them is in memory for each peer.
+   * The round-robin key, normally the blob's CID. All packs share one key, as do all manifests, so
+   * only one of each is in memory per peer.
    */
   readonly turn: string;
-  /** The blob that is sent; for a pack, the first one. */
+  /** The blob being sent; for a pack, its first blob. */
   readonly cid: Cid;
-  /** Offset in the file of the first byte that is sent. */
+  /** The file offset of the first byte to send. */
   readonly start: number;
-  /**
-   * Reads an answer that has to be read as a whole, a manifest or a pack, when it is its turn.
-   * Gives undefined when that fails.
-   */
+  /** Loads a manifest or pack into memory when its turn comes. Yields undefined on failure. */
   readonly load?: (done: (whole: Uint8Array | undefined) => void) => void;
   total: number;
-  /** The whole answer, when it is in memory. */
+  /** The complete response, if it is in memory. */
   whole: Uint8Array | undefined;
   sent: number;
 }
 
-/** A piece of an answer that is ready to be sent. */
+/** A piece of a response that is ready to send. */
 interface Ready {
   readonly answer: Answer;
-  /** The bytes of the piece; undefined when they could not be read. */
+  /** The bytes of the piece; undefined if the read failed. */
   bytes: Uint8Array | undefined;
-  /** The same bytes compressed; undefined when they are sent uncompressed. */
+  /** The compressed bytes; undefined if the piece is sent uncompressed. */
   compressed: Uint8Array | undefined;
 }
 
@@ -75,7 +75,8 @@ export class BlobServer {
   readonly #init: ServerInit;
   readonly #answers = new Map<NodeId, Turns<Answer>>();
   /**
-   * Peers that wait for the disk or for the network, with the answers whose pieces are being read.
+   * Peers that are blocked on the disk or the network, with the responses whose pieces are being
+   * read.
    */
   readonly #reading = new Map<NodeId, Set<Answer>>();
   readonly #compression: Compression;
@@ -86,7 +87,7 @@ export class BlobServer {
     this.#compression = new Compression(init.context, init.rate);
   }
 
-  /** Bytes of pieces sent since the node began, counted before compression. */
+  /** The bytes sent since the node started, before compression. */
   get sentBytes(): number {
     return this.#sentBytes;
   }
@@ -99,7 +100,7 @@ export class BlobServer {
     if (this.#isBusy(from)) return void send(from, { type: 'refuse', id, reason: 'busy' });
     if (chunk < 0) {
       const known = this.#init.manifest(cid);
-      // A manifest is nearly all digests, which compression does not make smaller.
+      // A manifest consists almost entirely of digests, which are incompressible.
       const manifest = {
         to: from,
         id,
@@ -195,7 +196,7 @@ export class BlobServer {
 
   stopped(from: NodeId, id: number): void {
     this.#answers.get(from)?.remove(id);
-    // A piece of the answer may be being read at this moment. It is not sent then.
+    // A piece of the response may be being read right now. Make sure that it is not sent.
     const reading = this.#reading.get(from) ?? [];
     for (const answer of reading) if (answer.id === id) this.#reading.get(from)!.delete(answer);
   }
@@ -213,8 +214,8 @@ export class BlobServer {
       first.add(answer);
       this.#answers.set(answer.to, first);
     } else turns.add(answer);
-    // Reading begins when the turn is over, so that pieces that were asked for in one turn are read
-    // together.
+    // Start reading at the end of the event loop turn, so that requests from the same turn are
+    // batched.
     if (!this.#reading.has(answer.to)) {
       this.#reading.set(answer.to, new Set());
       this.#init.context.settle(() => this.#goOn(answer.to));
@@ -246,7 +247,10 @@ export class BlobServer {
     this.#read(peer, turns);
   }
 
-  /** Pieces of small blobs are read together: alone each would wait for the disk. */
+  /**
+   * Reads and sends the next pieces. Small blobs are read concurrently, so that each does not wait
+   * for the disk separately.
+   */
   #read(peer: NodeId, turns: Turns<Answer>): void {
     const { rate, store } = this.#init;
     const reading = new Set<Answer>();
@@ -263,7 +267,8 @@ export class BlobServer {
         (pieceBytes(next) > left || (next.load !== undefined && next.whole === undefined))
       )
         break;
-      // `#serve` has counted the first piece already. The others count before what comes next.
+      // `#serve` already charged the first piece to the rate limit. The others delay the next
+      // batch.
       if (batch.length > 0) rate.add(pieceBytes(next));
       left -= pieceBytes(next);
       reading.add(next);
@@ -296,7 +301,7 @@ export class BlobServer {
     }
   }
 
-  /** Reads a whole answer into memory. After that it is sent in pieces, like all others. */
+  /** Loads a whole response into memory. It is then sent in pieces like any other. */
   #load(answer: Answer, load: NonNullable<Answer['load']>): void {
     const { to, id } = answer;
     const reading = new Set([answer]);
@@ -330,14 +335,13 @@ export class BlobServer {
       bytes: wire,
       rawBytes: compressed === undefined ? null : bytes.byteLength,
     });
-    // The limit is about bytes on the line. Before compression the piece was counted with its full
-    // size.
+    // The limit applies to bytes on the wire, but the piece was charged at its uncompressed size.
     this.#init.rate.add(wire.byteLength - bytes.byteLength);
     this.#compression.sent(to, wire.byteLength);
     answer.sent += bytes.byteLength;
     this.#sentBytes += bytes.byteLength;
-    // If the message was dropped, the rest of the answer would be of no use. The other node will
-    // ask again.
+    // If the message was dropped, the rest of the response is useless. The peer will repeat its
+    // request.
     if (sent && answer.sent < total) this.#answers.get(to)?.putBack(answer);
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Blobs that are wanted and not here: who waits for each, which of them are being fetched, and how
- * much memory that takes.
+ * Schedules fetches of missing blobs: tracks the callers waiting for each blob, the active fetches
+ * and their memory use.
  */
 import type { Cid, NodeId } from '../../../core/lib/ids.ts';
 import { SkeinError } from '../../../errors.ts';
@@ -23,30 +23,32 @@ import type { PackSource, Rest } from './packs.ts';
 export type FetchDone = (error: Error | undefined, size: number) => void;
 
 /**
- * `waited`: somebody can only go on when the blob is here. `background`: nobody waits for it, and
- * it must not delay the others.
+ * The priority of a fetch. `waited`: other work is blocked on the blob. `background`: nothing is
+ * blocked, and the fetch must not delay others.
  */
 export type Urgency = 'waited' | 'background';
 
 interface Wish {
-  /** Whether the blob has a single chunk, so that it may be small enough for a pack. */
+  /** Whether the blob has a single chunk, and so may be small enough for a pack. */
   readonly isRaw: boolean;
   readonly listeners: Map<FetchDone, Urgency>;
-  /** Nodes that have the blob, as those that want it say. */
+  /** The nodes that have the blob, according to the callers. */
   readonly holders: Set<NodeId>;
-  /** `packed`: it was asked for in a pack. `alone`: it cannot be had in one. */
+  /** `packed`: the blob was requested in a pack. `alone`: it must be fetched individually. */
   state: 'queued' | 'packed' | 'alone';
   fetch: Fetch | undefined;
 }
 
-/** How many fetches and packs may be under way in all when one of this urgency begins. */
+/**
+ * For each priority, the total numbers of fetches and packs in flight at which no more may start.
+ */
 const places: Readonly<Record<Urgency, { readonly fetches: number; readonly packs: number }>> = {
   waited: { fetches: FETCHES_MAX, packs: PACKS_MAX },
   background: { fetches: FETCHES_MAX - FETCHES_RESERVED, packs: PACKS_MAX - PACKS_RESERVED },
 };
 
 export interface Memory {
-  /** @returns false when there is no memory for so many bytes now. */
+  /** Reserves memory. Returns false if not enough is available. */
   readonly take: (bytes: number) => boolean;
   readonly giveBack: (bytes: number) => void;
 }
@@ -54,19 +56,19 @@ export interface Memory {
 export class Wishes {
   readonly #context: NodeContext;
   readonly #begin: (cid: Cid, holders: ReadonlySet<NodeId>, memory: Memory) => Fetch;
-  /** All wishes, oldest first. */
+  /** All requested blobs, oldest first. */
   readonly #wishes = new Map<Cid, Wish>();
-  /** Wishes whose fetch has not begun. */
+  /** Requested blobs whose fetch has not started. */
   readonly #queues: Readonly<Record<Urgency, Set<Cid>>> = {
     waited: new Set(),
     background: new Set(),
   };
-  /** Wishes that are being fetched alone. */
+  /** Blobs that are being fetched individually. */
   readonly #active = new Map<Cid, Wish>();
   readonly #packs: PackSource;
   /**
-   * After a search for a pack in vain: the present giver of small files, and how many more calls
-   * pass before the next search.
+   * The back-off after a failed attempt to fill a pack: the preferred source at that time, and the
+   * number of calls to skip.
    */
   #vain: { readonly giver: NodeId | undefined; left: number } = { giver: undefined, left: 0 };
   #bytesTaken = 0;
@@ -89,7 +91,7 @@ export class Wishes {
     return this.#wishes.has(cid);
   }
 
-  /** The fetch of this blob, once it has begun. */
+  /** Returns the blob's fetch, if it has started. */
   fetchOf(cid: Cid): Fetch | undefined {
     return this.#active.get(cid)?.fetch;
   }
@@ -98,7 +100,7 @@ export class Wishes {
     for (const { fetch } of this.#active.values()) if (fetch !== undefined) yield fetch;
   }
 
-  /** @returns takes the wish back. */
+  /** Requests a blob. Returns a function that cancels the request. */
   add(cid: Cid, done: FetchDone, urgency: Urgency, holders: readonly NodeId[]): () => void {
     let wish = this.#wishes.get(cid);
     if (wish === undefined) {
@@ -122,7 +124,8 @@ export class Wishes {
     }
     const { listeners } = wish;
     for (const holder of holders) wish.holders.add(holder);
-    // The same function may be given twice, and has to be called twice then.
+    // Wrap the callback, because the same function may be passed twice and must then be called
+    // twice.
     const listener: FetchDone = (error, size) => done(error, size);
     listeners.set(listener, urgency);
     this.#enqueue(cid, wish);
@@ -147,11 +150,11 @@ export class Wishes {
   }
 
   endAll(error: Error): void {
-    // No other fetch begins when one ends, since the node is stopping.
+    // Ending a fetch does not start another one, because the node is stopping.
     for (const cid of this.#wishes.keys()) this.end(cid, error);
   }
 
-  /** Puts a wish into the queue of its urgency, which may have changed with those who wait. */
+  /** Moves a request to the queue for its priority, which changes as callers come and go. */
   #enqueue(cid: Cid, wish: Wish): void {
     if (wish.fetch !== undefined || wish.state === 'packed') return;
     const urgency = urgencyOf(wish);
@@ -159,11 +162,11 @@ export class Wishes {
     this.#queues[urgency].add(cid);
   }
 
-  /** Takes in what a pack did not bring. */
+  /** Requeues the blobs that a pack did not contain. */
   unpacked(node: NodeId, { left, absent, failed }: Rest): void {
     for (const cid of left) this.#requeue(cid, () => 'queued');
-    // With several inputs, each holder is said to have all files, which need not be true. A node
-    // that lacks a file is not asked for it again, so this comes to an end.
+    // With several inputs, each holder is listed for all files, although it may lack some. The
+    // retries terminate because a node that lacks a file is not asked for it again.
     for (const cid of absent)
       this.#requeue(cid, ({ holders }) =>
         holders.delete(node) && holders.size > 0 ? 'queued' : 'alone',
@@ -174,14 +177,14 @@ export class Wishes {
 
   #requeue(cid: Cid, stateOf: (wish: Wish) => Wish['state']): void {
     const wish = this.#wishes.get(cid);
-    // The wish may have been taken back and made anew meanwhile.
+    // The request may have been cancelled and made again in the meantime.
     if (wish?.state !== 'packed') return;
     wish.state = stateOf(wish);
     this.#enqueue(cid, wish);
   }
 
   #start(): void {
-    // Blobs that nobody waits for come in packs, too, but only when no other blob is queued.
+    // Background blobs are fetched in packs too, but only while no urgent blob is queued.
     this.#startPacks(this.#queues.waited.size > 0 ? 'waited' : 'background');
     this.#startThose('waited');
     this.#startThose('background');
@@ -206,9 +209,9 @@ export class Wishes {
   }
 
   /**
-   * Chooses blobs from the queue that one node can be asked for together. That is a node that
-   * should have the first of them, or the one that last gave a small file when nothing is said of
-   * holders.
+   * Selects queued blobs that can be requested from one node together. The node is an expected
+   * holder of the first blob or, if no holder is known, the node that most recently served a small
+   * file.
    */
   #nextPack(
     queue: ReadonlySet<Cid>,
@@ -240,7 +243,7 @@ export class Wishes {
     for (const cid of this.#queues[urgency]) {
       if (this.#active.size >= fetches || this.#context.stopped) return;
       const wish = this.#wishes.get(cid)!;
-      // The blob waits for the next pack.
+      // Leave the blob for the next pack.
       if (
         this.#packs.underWay >= packs &&
         wish.isRaw &&
@@ -261,9 +264,9 @@ export class Wishes {
   }
 
   /**
-   * Sets memory aside for a chunk. One chunk always gets some, however low the limit is. While
-   * somebody waits for a blob, those that nobody waits for have only one chunk under way together:
-   * they go on without delaying the others.
+   * Reserves memory for a chunk. The first chunk always succeeds, however low the limit is. While
+   * an urgent blob is pending, all background fetches together get only one chunk in flight, so
+   * they progress without delaying it.
    */
   #take(bytes: number, wish: Wish): boolean {
     if (this.#bytesTaken > 0 && this.#bytesTaken + bytes > FETCH_BYTES_MAX) return false;
