@@ -1,6 +1,7 @@
 /**
- * What lies on this node's disk: the log of one cell, who this disk is in it, and whether anybody would miss what is there.
- * Files are written and removed as a whole; which cell they belong to is decided elsewhere.
+ * Manages a node's on-disk Raft storage: one cell's log, the disk's member identity, and whether
+ * the log holds runs that must not be lost. It creates and removes whole files; the caller decides
+ * which cell they belong to.
  */
 import { isMemberOf, memberId, type CellId, type MemberId } from '../core/lib/ids.ts';
 import type { NodeContext } from './context.ts';
@@ -30,9 +31,12 @@ export class CellDisk {
   readonly #guard: DiskGuard;
   readonly #reserve: LogReserve;
   #identity: Identity = { storageId: '', cellId: '' };
-  /** The identity has to be written before this member says anything. */
+  /**
+   * Whether the identity file is missing and must be rewritten before this member sends any
+   * message.
+   */
   #identityLost = false;
-  /** `trouble`: what people are told of it. */
+  /** Set if the log is corrupt. `trouble` is the description shown to the operator. */
   #damaged: { readonly damage: Damage; readonly trouble: string } | undefined;
   #keepsRuns = false;
   #previous: PreviousLog | undefined;
@@ -49,7 +53,7 @@ export class CellDisk {
     return this.#identity.cellId;
   }
 
-  /** '' while this disk may not hold a log. */
+  /** This disk's Raft member ID; '' while the disk may not hold a log. */
   get member(): MemberId | '' {
     const { storageId } = this.#identity;
     return storageId === '' || this.#damaged !== undefined || !this.#context.init.vote
@@ -57,7 +61,7 @@ export class CellDisk {
       : memberId(this.#context.self, storageId);
   }
 
-  /** Whether it has neither an identity nor a log that anybody would miss. */
+  /** Whether the disk has neither an identity nor a log worth keeping. */
   get isBlank(): boolean {
     return this.#identity.storageId === '' && this.#damaged === undefined;
   }
@@ -66,35 +70,35 @@ export class CellDisk {
     return this.#damaged?.damage;
   }
 
-  /** In a sentence: what is damaged, what can be read, what to do. '' = nothing is. */
+  /** Describes what is corrupt, what is still readable and what to do; '' if nothing is corrupt. */
   get trouble(): string {
     return this.#damaged?.trouble ?? '';
   }
 
-  /** Whether there is a log that is not open, and runs were accepted in it. */
+  /** Whether the disk has an unopened log in which runs were accepted. */
   get keepsRuns(): boolean {
     return this.#keepsRuns;
   }
 
-  /** The log that this node had before it began to join a cell, while it is kept. */
+  /** The log that this node had before it started joining another cell, if it is still kept. */
   get previous(): PreviousLog | undefined {
     return this.#previous;
   }
 
-  /** Whether something waits for room. */
+  /** Whether a write is waiting for disk space. */
   get waitsForRoom(): boolean {
     return this.#guard.waits;
   }
 
-  /** To be called again and again: sets room aside for the log. */
+  /** Maintains the disk space reserved for the log. Call this periodically. */
   keepReserve(): void {
     this.#reserve.keep();
   }
 
   /**
-   * Looks at what an earlier process left.
-   * @returns the log that is to be opened.
-   * @throws SkeinError LOG_NEWER, DISK_FAILED: then nothing was changed.
+   * Inspects the storage left by an earlier process.
+   * @returns The log to open, if there is one.
+   * @throws SkeinError LOG_NEWER or DISK_FAILED, without having changed anything.
    */
   recover(): Recovered | undefined {
     const { self, ports, init } = this.#context;
@@ -135,7 +139,7 @@ export class CellDisk {
     return undefined;
   }
 
-  /** The log of a node that does not vote any more is kept, and not opened. */
+  /** Keeps the log of a node that no longer votes, without opening it. */
   #setAside(recovered: Recovered): void {
     this.#keepsRuns = holdsRuns(recovered);
     const voter = soleVoter(recovered);
@@ -147,7 +151,10 @@ export class CellDisk {
       );
   }
 
-  /** The log cannot be used. @param keepsRuns whether runs may have been accepted in it */
+  /**
+   * Marks the log as unusable.
+   * @param keepsRuns Whether runs may have been accepted in it.
+   */
   condemn(damage: Damage, keepsRuns: boolean): void {
     this.#keepsRuns = keepsRuns;
     const trouble = describeDamage(damage, this.#context, this.#identity.cellId);
@@ -155,7 +162,7 @@ export class CellDisk {
     this.#context.note('error', 'log-damaged', trouble, { ...damage });
   }
 
-  /** @param recovered what is there, as far as it is known already */
+  /** @param recovered The log's existing contents, as returned by recovery. */
   openLog(recovered: Recovered): LogStore {
     const { ports, init } = this.#context;
     const segmentBytes = init.storage?.segmentBytes;
@@ -188,7 +195,7 @@ export class CellDisk {
     this.#previous = previous;
   }
 
-  /** Stops using a previous log that cannot be read. Its files stay on the disk. */
+  /** Stops using an unreadable previous log. Its files stay on disk. */
   ignorePrevious(): void {
     this.#previous = undefined;
   }
@@ -198,7 +205,10 @@ export class CellDisk {
     yield* removePrevious(this.#context.ports.disk, this.#guard);
   }
 
-  /** Finishes what the last process was doing to the previous log, and writes the identity again if it was lost. */
+  /**
+   * Completes any interrupted operation on the previous log, and rewrites the identity file if it
+   * was lost.
+   */
   *mend(): Flow {
     const { disk } = this.#context.ports;
     if (isLeaving(disk)) yield* finishSettingAside(disk, this.#guard);
@@ -206,12 +216,12 @@ export class CellDisk {
     if (this.#identityLost) yield* this.#write(this.#identity);
   }
 
-  /** This disk holds the log of that cell from now on. */
+  /** Records that this disk now holds the log of the given cell. */
   *joinCell(cellId: CellId): Flow {
     yield* this.#setIdentity({ storageId: this.#identity.storageId, cellId });
   }
 
-  /** Removes the current log and the identity: this disk is a new, empty member from now on. */
+  /** Removes the current log and the identity, making this disk a new, empty member. */
   *renew(): Flow {
     const { disk, random } = this.#context.ports;
     yield* wait((done) => wipeStorage(disk, this.#guard, done));

@@ -1,6 +1,6 @@
 /**
- * The part of this node in a cell: its log and state when it is a member, the leader's duties while it leads. Decides
- * nothing about which cell to be in; that is the runtime's.
+ * Hosts this node's role in a cell: the log and state while it is a member, and the leader
+ * components while it leads. The runtime decides which cell to be in.
  */
 import type { CellId, LogIndex, MemberId, NodeId } from '../core/lib/ids.ts';
 import { isMemberOf, nodeOfMember } from '../core/lib/ids.ts';
@@ -33,14 +33,20 @@ const QUIET_POLL_MS = 10;
 
 export interface CellHostHooks extends Pick<LeaderHooks, 'requests' | 'inventory'>, AutopilotHooks {
   applied(index: LogIndex, events: readonly CellEvent[]): void;
-  /** The state came as a whole, from the disk or from a leader, without the events that made it. */
+  /**
+   * Called when the state was replaced by a snapshot, from disk or from a leader, without any
+   * events.
+   */
   replaced(state: CellState): void;
   role(): void;
-  /** This node founded the cell. */
+  /** Called when this node has created the cell. */
   adopted(cell: CellId): void;
-  /** This node continues as `cell`, from the log of `before`. */
+  /**
+   * Called when this node has taken over as the new cell `cell`, continuing from the log of
+   * `before`.
+   */
   succeeded(cell: CellId, before: CellId): void;
-  /** Is this the cell that the node works for? Only that one's log may be created here. */
+  /** Whether the node works for this cell. Only that cell's log may be created locally. */
   worksFor(cell: CellId): boolean;
 }
 
@@ -55,7 +61,7 @@ export class CellHost {
   #autopilot: Autopilot | undefined;
   #sender: SnapshotSender | undefined;
   #receiver: SnapshotReceiver | undefined;
-  /** Files are being written or removed, which have to be whole before anything else happens on this disk. */
+  /** The storage operation in progress, which must finish before another one starts. */
   #task: 'mending' | 'founding' | 'joining' | 'renewing' | 'succeeding' | 'releasing' | undefined;
   /** The replica whose log is being synced so that the previous log can be removed. */
   #syncing: Replica | undefined;
@@ -89,14 +95,14 @@ export class CellHost {
     return this.#disk.damaged;
   }
 
-  /** In a sentence: what is damaged, what can be read, what to do. '' = nothing is. */
+  /** Describes what is corrupt, what is still readable and what to do; '' if nothing is corrupt. */
   get trouble(): string {
     return this.#disk.trouble;
   }
 
   /**
-   * Were runs accepted in the log on this disk, as far as it says? Also those count that are not known to be committed:
-   * after a restart without a majority that is all of them.
+   * Whether the local log contains accepted runs. Runs not known to be committed count too, because
+   * after a restart without a quorum none are.
    */
   get holdsRuns(): boolean {
     if (mutant(this.#context.init, 'damage-forgotten'))
@@ -108,17 +114,20 @@ export class CellHost {
     return this.#task !== undefined;
   }
 
-  /** The files of a new cell are being written: it will be adopted in a moment. */
+  /** Whether the files of a new cell are being written. The node joins that cell once they are. */
   get founding(): boolean {
     return this.#task === 'founding';
   }
 
-  /** '' while this disk may not hold a log. */
+  /** This disk's Raft member ID; '' while the disk may not hold a log. */
   get member(): MemberId | '' {
     return this.#disk.member;
   }
 
-  /** What the node's session says: undefined until the disk has its id, so that no session is opened too early. */
+  /**
+   * The member ID to report when opening a session. Undefined until the disk has an ID, so that no
+   * session is opened too early.
+   */
   get memberToOffer(): MemberId | '' | undefined {
     const { member } = this;
     return member === '' && this.#context.init.vote && this.damaged === undefined
@@ -126,12 +135,12 @@ export class CellHost {
       : member;
   }
 
-  /** Something that this disk has to answer for cannot be written for lack of room. */
+  /** Whether a required write is blocked because the disk is full. */
   get waitsForRoom(): boolean {
     return this.#disk.waitsForRoom || this.#replica?.waitsForRoom === true;
   }
 
-  /** In the latest configuration, as voter or standby. */
+  /** Whether this node is a voter or standby in the latest configuration. */
   get isMember(): boolean {
     const { member } = this;
     const config = this.#replica?.config;
@@ -143,14 +152,18 @@ export class CellHost {
   }
 
   /**
-   * The previous log, for as long as the current one cannot replace it. This disk became a new member after its old cell had
-   * been imported, so a log whose configuration names that member contains the import.
+   * The previous log, until the current one can replace it. This disk became a new member after its
+   * old cell was imported, so a log whose configuration includes that member also contains the
+   * import.
    */
   get previous(): PreviousLog | undefined {
     return this.isMember ? undefined : this.#disk.previous;
   }
 
-  /** The previous log, if this node can continue from it. A damaged current log with runs is never overwritten. */
+  /**
+   * The previous log, if this node can continue from it. A corrupt current log with runs is never
+   * overwritten.
+   */
   get restorable(): PreviousLog | undefined {
     const isDamaged = this.damaged !== undefined && this.#disk.keepsRuns;
     return this.#context.init.vote && !isDamaged ? this.previous : undefined;
@@ -160,14 +173,17 @@ export class CellHost {
     return this.#replica?.raft.hearsLeader(this.#context.now()) ?? false;
   }
 
-  /** How long ago this member last heard a leader, itself included. */
+  /** The time since this member was last in contact with a leader, or was the leader itself. */
   get leaderSilentMs(): number {
     return this.#context.now() - this.#leaderHeardAt;
   }
 
-  // ── Start and end ──────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Start and stop ──
 
-  /** @throws SkeinError LOG_NEWER, DISK_FAILED: then nothing was changed. */
+  /**
+   * Recovers and opens the log.
+   * @throws SkeinError LOG_NEWER or DISK_FAILED, without having changed anything.
+   */
   recover(): void {
     const recovered = this.#disk.recover();
     if (recovered !== undefined) this.#open(recovered);
@@ -182,7 +198,8 @@ export class CellHost {
     yield* this.#disk.mend();
     this.#task = undefined;
     this.#replica?.start();
-    // The last process ended while it was restoring the previous log, or changing to another target.
+    // The last process exited while restoring the previous log, or while switching to another merge
+    // target.
     const isAbandoned = this.cell !== '' && (this.restorable?.target ?? this.cell) !== this.cell;
     if (this.#disk.isBlank || isAbandoned) this.renewStorage(() => {});
   }
@@ -230,15 +247,15 @@ export class CellHost {
     this.#receiver = new SnapshotReceiver(this.#context, cell, member);
   }
 
-  /** Founds a cell with this node as its only voter, unless it has one. */
+  /** Creates a cell with this node as its only voter, unless the node already has a log. */
   found(): void {
     if (this.busy || this.#replica !== undefined || this.member === '') return;
     run(this.#found(this.member));
   }
 
   /**
-   * Writes Genesis, then starts as if recovered from it. The identity names the cell only when its log is there: one without a
-   * log has lost it.
+   * Writes the genesis entry, then starts as if recovering from it. The identity file names the
+   * cell only after the log exists, because an identity without a log means that the log was lost.
    */
   *#found(self: MemberId): Flow {
     this.#task = 'founding';
@@ -271,7 +288,10 @@ export class CellHost {
     this.#replica?.start();
   }
 
-  /** Where no older node is, there is nobody to wait for: the first run already has all that this version knows. */
+  /**
+   * Returns the entry that sets the initial protocol level. If no older node is connected, the cell
+   * starts at this version's level, so its first run can use every feature.
+   */
   #firstLevel(now: number): Entry[] {
     const { level, ports } = this.#context;
     const { transport } = ports;
@@ -280,7 +300,7 @@ export class CellHost {
     return [{ index: 2, term: 1, kind: 'command', data }];
   }
 
-  /** Has this node the second of two copies of the log, and no vote? */
+  /** Whether this node is a standby in a cell with a single voter, as in a two-node cluster. */
   get isSecondOfTwo(): boolean {
     const replica = this.#replica;
     if (replica === undefined) return false;
@@ -289,8 +309,9 @@ export class CellHost {
   }
 
   /**
-   * Goes on as a cell of its own with what is here, since nobody leads the old one any more.
-   * @param yields leaves the runs alone that the others may go on with.
+   * Takes over: continues from the local log as a new cell, because the old cell has no leader.
+   * @param yields Whether to leave unfinished runs to the unreachable nodes, which may be
+   * continuing them.
    */
   succeed(yields: boolean): void {
     const replica = this.#replica;
@@ -326,10 +347,11 @@ export class CellHost {
   }
 
   /**
-   * Continues as a new cell from the previous log, because the cell that this node was joining is gone. A partial copy of that
-   * cell's log is dropped: it ends before this node became a member, so nothing in it was promised to be here.
-   * @param yields whether to leave the unfinished runs to that cell.
-   * @param targetNodes the nodes that could still lead that cell.
+   * Continues as a new cell from the previous log, because the cell that this node was joining is
+   * gone. A partial copy of that cell's log is discarded: it ends before this node became a member,
+   * so no commit depends on it.
+   * @param yields Whether to leave the unfinished runs to that cell.
+   * @param targetNodes The nodes that could still lead that cell.
    */
   restore(yields: boolean, targetNodes: readonly NodeId[]): void {
     const previous = this.restorable;
@@ -355,7 +377,8 @@ export class CellHost {
     }
     if (this.#replica !== undefined) yield* this.#close(this.#replica);
     yield* this.#disk.renew();
-    // The previous log stays until the new one is durable, so a crash at any step only repeats this.
+    // The previous log is kept until the new one is durable, so a crash at any step just repeats
+    // the restore.
     const cellId = hex(ports.random.bytes(16)) as CellId;
     yield* this.#disk.joinCell(cellId);
     const log = this.#disk.openLog(this.#disk.readLog());
@@ -385,7 +408,10 @@ export class CellHost {
     this.#replica?.start();
   }
 
-  /** Removes the previous log. The caller knows that enough other disks hold its runs. */
+  /**
+   * Removes the previous log. The caller must have established that enough other disks hold its
+   * runs.
+   */
   releasePrevious(): void {
     if (!this.busy && this.#disk.previous !== undefined) run(this.#release());
   }
@@ -406,7 +432,7 @@ export class CellHost {
     });
   }
 
-  /** Nothing of the log is open any more, nor on its way to the disk. */
+  /** Closes the log and waits for its pending writes. */
   *#close(replica: Replica): Flow {
     this.stop();
     this.#replica = undefined;
@@ -415,12 +441,18 @@ export class CellHost {
     yield* this.#untilQuiet(replica);
   }
 
-  /** A write that is still under way would bring a removed file back to life, and a removal would be done twice. */
+  /**
+   * Waits until the log has no I/O in flight. A late write would recreate a removed file, and a
+   * removal could run twice.
+   */
   *#untilQuiet(log: { readonly quiet: boolean }): Flow {
     while (!log.quiet) yield* wait((next) => this.#context.after(QUIET_POLL_MS, next));
   }
 
-  /** The first word of a leader that wants this node to hold the log has come. */
+  /**
+   * Creates the local log when the first append arrives from a leader that has added this node as a
+   * member.
+   */
   *#join(cell: CellId): Flow {
     if (this.busy || this.member === '' || !this.#hooks.worksFor(cell)) return;
     this.#task = 'joining';
@@ -433,10 +465,12 @@ export class CellHost {
   }
 
   /**
-   * Drops the log of the present cell, if there is one, with all its files: this disk is a new, empty member from now
-   * on. Only for a log that nobody can miss (PROTOCOL §1): its cell lives without it, or never accepted a run. While files
-   * are being written for another reason nothing happens, and whoever asked will ask again.
-   * @param previous if given, the current log is kept as the previous one, unless an earlier log is still kept in its place.
+   * Deletes the current log, if any, making this disk a new, empty member. Use this only if no data
+   * can be lost: the cell has a quorum without this log, or never accepted a run. See
+   * docs/internals/raft.md. It does nothing while another storage operation is in progress, so
+   * callers must retry.
+   * @param previous If given, the current log is kept as the previous log, unless an earlier one is
+   * still kept.
    */
   renewStorage(done: () => void, previous?: PreviousLog): void {
     if (!this.busy) run(this.#renew(done, previous));
@@ -459,7 +493,7 @@ export class CellHost {
 
   raft(from: NodeId, envelope: RaftEnvelope): void {
     const replica = this.#replica;
-    if (!isMemberOf(envelope.from, from) || envelope.to !== (replica?.self ?? this.member)) return; // another disk of this node, or a liar
+    if (!isMemberOf(envelope.from, from) || envelope.to !== (replica?.self ?? this.member)) return; // Addressed to another disk of this node, or the sender is forged.
     if (replica === undefined) {
       if (envelope.message.type === 'append') run(this.#join(envelope.cell));
       return;
@@ -515,7 +549,10 @@ export class CellHost {
     this.#hooks.applied(index, events);
   }
 
-  /** The Noop of this term is applied: what earlier leaders committed is known here now. */
+  /**
+   * Starts the leader components. This term's no-op entry has been applied, so the state includes
+   * everything that earlier leaders committed.
+   */
   #lead(replica: Replica): void {
     this.#context.note(
       'info',
@@ -562,7 +599,7 @@ export class CellHost {
     return { cell, node: self, addresses: ports.transport.addresses().slice(0, 16) };
   }
 
-  // ── Links, time ────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Connections and timers ──
 
   peerUp(peer: NodeId, bootId: string): void {
     this.#links.up(peer, bootId);
@@ -575,8 +612,8 @@ export class CellHost {
   }
 
   /**
-   * The leader of the cell has just committed a session of this node, which does not vote: so a majority without this disk
-   * has everything that was ever accepted, and a damaged log is not needed any more.
+   * Called when the leader has committed a session for this node, which is not voting. A quorum
+   * without this disk therefore has every accepted entry, and a corrupt log can be discarded.
    */
   heldByCell(): void {
     if (this.damaged === undefined || this.busy) return;
@@ -597,14 +634,17 @@ export class CellHost {
     this.#releaseWhenSynced(replica);
   }
 
-  /** This node did not run for a while. That is over: it may stand for election again, after others had their chance. */
+  /**
+   * Steps down after this process was paused. It may stand for election again once the others have
+   * had a chance.
+   */
   resign(): void {
     this.#replica?.stepDown('did not run');
     if (!this.#watch.stalled) this.#replica?.resume();
   }
 }
 
-/** Members, and whoever has a disk that could become one. */
+/** Returns the members, and the nodes whose disks could become members. */
 function nodesThatCouldLead(config: Config, { sessions }: CellState): Set<NodeId> {
   const { voters, outgoing, standbys } = config;
   const nodes = new Set([...voters, ...outgoing, ...standbys].map(nodeOfMember));

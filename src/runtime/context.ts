@@ -1,4 +1,4 @@
-/** What every part of a node shares: identity, ports, and the way to say something to another node. */
+/** The state shared by all components of a node: identity, ports, timers and message sending. */
 import { Hasher } from '../core/lib/hash.ts';
 import { LEVEL } from '../core/cell/spec/level.ts';
 import type { Capabilities } from '../core/cell/spec/types.ts';
@@ -14,7 +14,10 @@ import { PacedSender } from './paced-sender.ts';
 import { Routine } from './routine.ts';
 import { Troubles } from './troubles.ts';
 
-/** Far more than any process counts up to, and far from where numbers are not exact. */
+/**
+ * The range of initial request IDs. It is far larger than any process's request count, and far
+ * below the limit of exact integers.
+ */
 const FIRST_IDS = 2 ** 44;
 
 export class NodeContext {
@@ -24,19 +27,19 @@ export class NodeContext {
   readonly timing: Timing;
   readonly self: NodeId;
   readonly bootId: string;
-  /** What this node has now. */
+  /** The node's current capabilities. */
   capabilities: Capabilities;
-  /** What this node understands, says and writes. */
+  /** The highest protocol level that this node reads, sends and writes. */
   readonly level: number;
-  /** When this process began, monotonic ms. */
+  /** When this process started, in monotonic ms. */
   readonly startedAt: number;
-  /** What troubles this node, for people. */
+  /** The node's current conditions, as shown to operators. */
   readonly troubles: Troubles;
-  /** Sends whatever may be large on the work channel. */
+  /** Sends potentially large payloads on the work channel. */
   readonly paced: PacedSender = new PacedSender(this);
-  /** The merges that this node leads on either side, for `status`. */
+  /** The merges in which this node is the leader of either side, for `status`. */
   readonly merges: MergeReports = new MergeReports(this);
-  /** Set by the runtime: hands a message to this very node, as if it came from outside. */
+  /** Delivers a message to this node as if it came from the network. The runtime sets this. */
   receiveWork: (from: NodeId, message: WorkMessage) => void = () => {};
   receiveBlob: (from: NodeId, message: BlobMessage) => void = () => {};
   #stopped = false;
@@ -64,14 +67,14 @@ export class NodeContext {
   }
 
   /**
-   * Where this process begins to number its requests. Whoever was asked by the process before it may answer late, over the
-   * new connection: such an answer must fit nothing that was asked since.
+   * Returns a random starting point for request IDs. A peer may answer the previous process's
+   * request late, over the new connection, and that response must not match a new request.
    */
   firstId(): number {
     return Math.floor(this.ports.random.float() * FIRST_IDS);
   }
 
-  /** Returns an id for a write that is unique among all nodes and all their starts. */
+  /** Returns a write ID that is unique across all nodes and restarts. */
   newWriteId(): string {
     this.#writes += 1;
     return new Hasher().text(this.self).text(this.bootId).number(this.#writes).hex();
@@ -83,14 +86,17 @@ export class NodeContext {
     );
   }
 
-  /** As `sendWork`. */
+  /** Like `sendWork`, for the blob channel. */
   sendBlob(to: NodeId, message: BlobMessage): boolean {
     if (to !== this.self) return this.ports.transport.send(to, 'blob', encodeBlob(message));
     this.defer(() => this.receiveBlob(this.self, message));
     return true;
   }
 
-  /** To this node itself by way of the next turn, so that no call returns into its caller. */
+  /**
+   * Sends a message on the work channel. A message to this node is delivered in the next turn,
+   * which prevents re-entrancy.
+   */
   sendWork(to: NodeId, message: WorkMessage): boolean {
     const { transport } = this.ports;
     if (to !== this.self)
@@ -103,7 +109,7 @@ export class NodeContext {
     return true;
   }
 
-  /** As far as this node can see: itself, and whoever it is connected to. */
+  /** Whether the node is this node or is connected to it. */
   isThere(node: NodeId): boolean {
     return node === this.self || this.ports.transport.isConnected(node);
   }
@@ -120,7 +126,7 @@ export class NodeContext {
     });
   }
 
-  /** A timer that dies with the node. */
+  /** Sets a timer that is cancelled when the node stops. */
   after(delayMs: number, callback: () => void): Timer {
     if (this.#stopped) return { cancel: () => undefined };
     const timer = this.ports.clock.setTimer(delayMs, () => {
@@ -136,7 +142,10 @@ export class NodeContext {
     };
   }
 
-  /** Calls back every `intervalMs` (read anew each time) until cancelled or stopped. */
+  /**
+   * Calls `callback` repeatedly until it is cancelled or the node stops. `intervalMs` is evaluated
+   * before each wait.
+   */
   every(intervalMs: () => number, callback: () => void): Timer {
     const routine = this.routine(intervalMs, () => {
       callback();
@@ -147,8 +156,8 @@ export class NodeContext {
   }
 
   /**
-   * As `every`, for what there is to do at times only: a node with nothing to do is not woken for it. Sleeps until it is
-   * woken, and again when `work` says that nothing is left.
+   * Like `every`, but for intermittent work, so that an idle node is not woken. The routine sleeps
+   * until `wake` is called, and sleeps again when `work` returns false.
    */
   routine(intervalMs: () => number, work: () => boolean): Routine {
     const routine: Routine = new Routine(
@@ -162,7 +171,10 @@ export class NodeContext {
     return routine;
   }
 
-  /** Calls back once when the node stops, for whoever waits for what will not happen any more. @returns takes it back. */
+  /**
+   * Registers a callback for when the node stops, so that pending operations can fail. Returns a
+   * function that unregisters it.
+   */
   onStop(callback: () => void): () => void {
     this.#onStop.add(callback);
     return () => this.#onStop.delete(callback);

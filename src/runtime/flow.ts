@@ -1,25 +1,28 @@
 /**
- * Work that waits for callbacks, written from top to bottom:
+ * Generator-based coroutines that let callback code read from top to bottom:
  *
  *     const room = yield* attempt<DiskRoom>((done) => store.room(done));
  *     if (room instanceof Error) return room;
  *
- * A flow goes on within the turn that calls it back. After an `await` it would go on in a later one, in an order that the
- * simulator does not decide.
+ * A flow resumes synchronously within its callback. With `await` it would resume later, in an order
+ * that the simulator cannot control.
  */
 import { assert } from '../core/lib/assert.ts';
 
 type Step = (answered: (value: unknown) => void) => void;
 
-/** Begins with `run`, or as a part of another one with `yield*`. */
+/** A coroutine. Start it with `run`, or call it from another flow with `yield*`. */
 export type Flow<T = void> = Generator<Step, T, unknown>;
 
-/** Waits until `begin` calls back. @returns what it says then */
+/** Waits until `begin` calls `done`, and returns the value passed. */
 export function* wait<T = void>(begin: (done: (value: T) => void) => void): Flow<T> {
   return (yield begin) as T;
 }
 
-/** As `wait`, for callbacks that are given an error first. A failure is a value: what is thrown is a bug, and ends the process. */
+/**
+ * Like `wait`, for error-first callbacks. Errors are returned as values; a thrown exception is a
+ * bug and ends the process.
+ */
 export function* attempt<T = void>(
   begin: (done: (error: Error | undefined, value?: T) => void) => void,
 ): Flow<T | Error> {
@@ -27,24 +30,27 @@ export function* attempt<T = void>(
 }
 
 export interface RunOptions<T> {
-  /** Called with what the flow returns. */
+  /** Called with the flow's return value. */
   readonly done?: (result: T) => void;
-  /** Asked each time the flow is called back: once nobody wants it any more it ends where it waits. @default always wanted */
+  /**
+   * Checked each time the flow would resume. If it returns false, the flow is abandoned.
+   * @default always true
+   */
   readonly wanted?: () => boolean;
 }
 
-/** Runs the flow up to its first wait before it returns. */
+/** Starts a flow, running it synchronously up to its first wait. */
 export function run<T>(flow: Flow<T>, { done, wanted = () => true }: RunOptions<T> = {}): void {
   const goOn = (value: unknown): void => {
     let answer: { readonly value: unknown } | undefined = { value };
-    // A loop, since many steps in a row may be answered at once.
+    // Use a loop instead of recursion, because many consecutive steps may complete synchronously.
     while (answer !== undefined) {
       const next = flow.next(answer.value);
       if (next.done === true) return done?.(next.value);
       answer = begun(next.value);
     }
   };
-  /** @returns the answer if it came at once. */
+  /** Starts a step, and returns its result if it completed synchronously. */
   const begun = (step: Step): { readonly value: unknown } | undefined => {
     let answer: { readonly value: unknown } | undefined;
     let waits = false;
@@ -59,14 +65,14 @@ export function run<T>(flow: Flow<T>, { done, wanted = () => true }: RunOptions<
   goOn(undefined);
 }
 
-/** For a flow that fails with a value: tells whoever wants to be given the error first. */
+/** Adapts an error-first callback to a flow that returns errors as values. */
 export function errorFirst<T>(
   done: (error: Error | undefined, value?: T) => void,
 ): (result: T | Error) => void {
   return (result) => (result instanceof Error ? done(result) : done(undefined, result));
 }
 
-/** Runs the flows side by side. @returns their results, in the same order. */
+/** Runs the flows concurrently, and returns their results in the same order. */
 export function* all<T>(flows: readonly Flow<T>[]): Flow<T[]> {
   const results: T[] = [];
   let left = flows.length;

@@ -1,4 +1,4 @@
-/** What other nodes send: each message is read, and given to the part of this node that it is for. */
+/** Decodes messages from other nodes and dispatches each to the component that handles it. */
 import type { CellId, NodeId } from '../core/lib/ids.ts';
 import { isSkeinError } from '../errors.ts';
 import type { Channel } from '../ports/transport.ts';
@@ -33,9 +33,9 @@ export interface InboxParts {
   readonly watches: WatchClient;
   readonly watchServer: WatchServer;
   readonly worker: Worker;
-  /** Cell that this node works for; '' while it seeks. */
+  /** Returns the cell that this node works for; '' while it is searching. */
   readonly cell: () => CellId | '';
-  /** Told to whoever asks this node for what only the leader can do. */
+  /** Returns the leader hint to send in reply to requests that only the leader can handle. */
   readonly hint: () => LeaderHint;
 }
 
@@ -53,7 +53,7 @@ export class Inbox {
     this.#parts = parts;
   }
 
-  /** A frame that does not fit is dropped and noted; it never harms the node. */
+  /** Handles a frame. A malformed frame is logged and dropped; it never crashes the node. */
   receive(from: NodeId, channel: Channel, bytes: Uint8Array): void {
     try {
       switch (channel) {
@@ -143,7 +143,10 @@ export class Inbox {
     }
   }
 
-  /** A request of a client that another node passes on; for a cell that this node does not work for it is turned away. */
+  /**
+   * Handles a forwarded client request, rejecting it if this node does not work for the request's
+   * cell.
+   */
   #ofClient(from: NodeId, message: Extract<WorkMessage, { type: 'forward' | 'read' }>): void {
     const { gateway, cell, hint } = this.#parts;
     if (message.cell === cell()) {
@@ -168,7 +171,10 @@ export class Inbox {
       });
   }
 
-  /** What workers send to the node that they take for the leader. If it is not, it tells those that wait who is. */
+  /**
+   * Handles a worker's message for the leader. If this node is not the leader, requests that expect
+   * a reply get a leader hint.
+   */
   #toLeader(from: NodeId, message: ToLeader): void {
     const { leader, cell } = this.#parts.host;
     if (leader !== undefined && message.cell === cell) {

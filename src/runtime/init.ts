@@ -1,6 +1,7 @@
 /**
- * How a node is put together: the same class runs in production and in the simulator, only the ports differ.
- * A crash is modelled by dropping the runtime with its ports: a dead incarnation's timers and callbacks never fire.
+ * The ports and settings from which a node is built. Production and the simulator run the same
+ * class with different ports. The simulator models a crash by dropping the runtime and its ports,
+ * so the old timers and callbacks never fire.
  */
 import type { CellMutant } from '../core/cell/spec/mutants.ts';
 import type { CellId, Fence, LogIndex, NodeId, SessionId, Term } from '../core/lib/ids.ts';
@@ -41,41 +42,53 @@ export interface NodePorts {
   readonly transport: Transport;
   readonly executor: Executor;
   readonly blobs: BlobStore;
-  /** Undefined where the system has none: then files are neither sent nor received compressed. */
+  /** Undefined if the platform has no compressor. Files are then sent and received uncompressed. */
   readonly compressor: Compressor | undefined;
-  /** Undefined: what a condition says of results and outputs is not known here, and its module fails. */
+  /**
+   * If undefined, conditions on results and outputs cannot be evaluated, and their modules fail.
+   */
   readonly evaluateCondition?: EvaluateCondition;
-  /** Undefined: keys of caches are taken as they are written. */
+  /** If undefined, cache keys are used literally. */
   readonly evaluateCacheKeys?: EvaluateCacheKeys;
-  /** Undefined: only people can say that a machine is off. */
+  /** The fencing hook. If undefined, only an operator can confirm that a node is off. */
   readonly ensureOff?: EnsureOff;
-  /** Undefined: the node has the programs that its capabilities name, and no others. */
+  /** If undefined, the node has only the tools listed in its capabilities. */
   readonly toolFinder?: ToolFinder;
   readonly observer: Observer;
-  /** Ends the process: a disk error, a broken assumption. In the simulator: a crash. */
+  /**
+   * Terminates the process after a disk error or a violated assumption. The simulator treats it as
+   * a crash.
+   */
   readonly fatal: (error: Error) => void;
 }
 
-/** Every duration in ms; PROTOCOL §4 gives the reasons. */
+/**
+ * Protocol timeouts and intervals, in milliseconds. See docs/internals/leases.md for the rationale.
+ */
 export interface Timing {
   readonly heartbeatMs: number;
   readonly electionMs: number;
   readonly plannerLeaseMs: number;
   readonly keepaliveMs: number;
-  /** Session lifetime without keepalive. */
+  /** How long a session lasts without a keepalive. */
   readonly sessionTtlMs: number;
-  /** Worker kills effectful modules this long after the send of its last acked keepalive. */
+  /**
+   * A worker kills its effectful modules this long after it sent its last acknowledged keepalive.
+   */
   readonly selfFenceMs: number;
-  /** After the last connection of a worker closed: its claims that are not effectful are released. */
+  /** How long after a worker's last connection closes its non-effectful claims are released. */
   readonly socketGraceMs: number;
   readonly voterDeadMs: number;
   readonly memberForgottenMs: number;
   readonly stalledMs: number;
   readonly beaconMs: number;
-  /** How long a node looks for others before it founds a cell (plus a step for all but the lowest id). */
+  /**
+   * How long a node searches for a cell before it creates one. All nodes but the one with the
+   * lowest ID wait `seekStepMs` longer.
+   */
   readonly seekMs: number;
   readonly seekStepMs: number;
-  /** Oldest unfinished sync that is still healthy. */
+  /** How long a sync may be pending before the disk counts as stalled. */
   readonly diskStallMs: number;
 }
 
@@ -86,61 +99,91 @@ export interface NodeRuntimeInit {
   readonly ports: NodePorts;
   readonly name: string;
   readonly clusterName: string;
-  /** As people would name it; for what they are told to type. */
+  /** The data directory as the user would write it, for commands suggested in messages. */
   readonly dataDir?: string;
   readonly version: string;
-  /** As the node starts: programs may come and go. */
+  /** The capabilities at startup. Tools may be added or removed later. */
   readonly capabilities: Capabilities;
-  /** `--no-vote`: never stores a log. */
+  /** False with `--no-vote`, in which case the node never stores a log. */
   readonly vote: boolean;
-  /** `--takeover` @default 'two' */
+  /**
+   * The `--takeover` policy.
+   * @default 'two'
+   */
   readonly takeover?: Takeover;
   readonly timing: Timing;
-  /** Where the ports say what troubles them, if any of them does. @default one that only the runtime speaks to */
+  /**
+   * The registry of node conditions, if it is shared with the ports.
+   * @default a new one, used only by the runtime
+   */
   readonly troubles?: Troubles;
-  /** Bytes of files that are sent in a second, to all peers together; 0 for no limit. @default 0 */
+  /**
+   * The upload rate limit for files across all peers; 0 means unlimited.
+   * @default 0
+   */
   readonly blobBytesPerSecond?: number;
-  /** How long a blob is kept that no live run refers to. @default 7 days */
+  /**
+   * How long a blob is kept once no unfinished run refers to it.
+   * @default 7 days
+   */
   readonly blobRetentionMs?: number;
-  /** @default 80 % of the disk */
+  /**
+   * The disk space that blobs may use.
+   * @default 80% of the disk
+   */
   readonly blobQuota?: BlobQuota;
-  /** What caches on this node may take together, bytes. @default 10 GiB */
+  /**
+   * The maximum total size of the caches on this node.
+   * @default 10 GiB
+   */
   readonly cacheQuotaBytes?: number;
   /** Observation points for the simulator's checkers; absent in production. */
   readonly probe?: Probe;
-  /** Small in the simulator, so that what is rare happens often; absent in production. */
+  /**
+   * Storage thresholds, which the simulator lowers to make rare events frequent; absent in
+   * production.
+   */
   readonly storage?: StorageTuning;
-  /** Test-only: it says and writes no more than a version of this level. @default LEVEL */
+  /**
+   * For tests: makes the node behave like a version at this protocol level.
+   * @default LEVEL
+   */
   readonly level?: number;
-  /** Test-only: who waits for commands of this member, and when they are told. */
+  /** For tests: replaces the tracker that notifies callers when their commands are applied. */
   readonly proposals?: (cell: CellId) => Proposals;
-  /** Instead of `decodeBeacon`: a simulated beacon has one text for a thousand nodes. */
+  /**
+   * Replaces `decodeBeacon`, so that the simulator can decode a beacon once for a thousand nodes.
+   */
   readonly readBeacon?: (bytes: Uint8Array) => Beacon;
-  /** Test-only switches (PROTOCOL §9, mutants). */
+  /** For tests: switches that disable individual safety rules. See docs/internals/invariants.md. */
   readonly mutants?: Mutants<RaftMutant | CellMutant | RuntimeMutant>;
 }
 
-/** Each has a default where it is used. */
+/** Overrides for storage thresholds. Each default is defined where the value is used. */
 export interface StorageTuning {
-  /** Committed entries between two snapshots of a small state. */
+  /** The number of committed entries between snapshots of a small state. */
   readonly snapshotEntries?: number;
-  /** Bytes of log that are cut however large the state is. */
+  /** The log size at which a snapshot is taken, however large the state is. */
   readonly snapshotLogBytesMax?: number;
-  /** Entries kept before a snapshot for followers that are a little behind. */
+  /** The number of entries kept before a snapshot, for followers that are slightly behind. */
   readonly tailEntriesMax?: number;
-  /** How much of a large Submit is applied in one turn (`Slice`). */
+  /** How many `Slice` steps of a large submission are applied per turn. */
   readonly stepsPerSlice?: number;
-  /** Size at which a new log segment is begun. */
+  /** The size at which a new log segment is started. */
   readonly segmentBytes?: number;
-  /** Between two looks at which blobs have expired. */
+  /** The interval between checks for expired blobs. */
   readonly blobSweepMs?: number;
-  /** For so long after its last use a blob is spared, as what it is for may not be known yet. */
+  /**
+   * How long a blob is protected after its last use, because its purpose may not be recorded yet.
+   */
   readonly blobRecentMs?: number;
 }
 
-/** Called synchronously at the moments that invariants speak of. Must not change anything. */
+/** Hooks for checking invariants. They are called synchronously and must not change any state. */
 export interface Probe {
-  /** After an entry was applied to the committed state. `command` is undefined for noop and config entries. */
+  /**
+   * Called after an entry is applied. `command` is undefined for no-op and configuration entries.
+   */
   applied?(
     node: NodeId,
     cell: CellId,
@@ -149,20 +192,26 @@ export interface Probe {
     reply: Reply | undefined,
     events: readonly CellEvent[],
   ): void;
-  /** After every step of the Raft core; the probe reads what it needs from the runtime's replica. */
+  /**
+   * Called after every step of the Raft core. The probe reads what it needs from the runtime's
+   * replica.
+   */
   stepped?(node: NodeId): void;
-  /** A message of this member was handed to the transport. */
+  /** Called when this member passes a Raft message to the transport. */
   sent?(node: NodeId, envelope: RaftEnvelope): void;
-  /** A client, a worker or a peer was told that this command is recorded at `index`. */
+  /** Called when the command at `index` is acknowledged to a client, worker or peer. */
   acknowledged?(node: NodeId, cell: CellId, index: LogIndex, term: Term): void;
-  /** The leader was asked for a read index; `id` counts on one replica. */
+  /** Called when a read index is requested from the leader. `id` is unique per replica. */
   readAsked?(node: NodeId, cell: CellId, id: number): void;
-  /** It was confirmed at `index`, or failed. */
+  /** Called when a read index is confirmed, or with an undefined `index` if it failed. */
   readEnded?(node: NodeId, cell: CellId, id: number, index: LogIndex | undefined): void;
-  /** It begins to ask which of its blobs are needed, to remove some of the others. */
+  /** Called when the node starts querying which of its blobs are needed, before a sweep. */
   sweeping?(node: NodeId): void;
-  /** The leader proposes these claims. `sessions`: those that it may give work, without those that it avoids. */
+  /**
+   * Called when the leader proposes claims. `sessions` are the sessions eligible for work,
+   * excluding those that it avoids.
+   */
   planned?(node: NodeId, claims: readonly ClaimItem[], sessions: readonly PlannableSession[]): void;
-  /** The worker side starts to execute. */
+  /** Called when the worker starts an execution. */
   started?(node: NodeId, session: SessionId, fence: Fence): void;
 }

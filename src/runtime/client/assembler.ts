@@ -1,13 +1,18 @@
-/** Puts sliced payloads together again. Slices of one payload come in order over one channel; anything else is dropped. */
+/**
+ * Reassembles payloads from slices. The slices of a payload arrive in order on one channel; a
+ * payload with a gap is dropped.
+ */
 
-/** Payloads under way at once; the oldest is dropped first, and its sender asks again. */
+/**
+ * The maximum number of incomplete payloads. The oldest is dropped first, and its sender retries.
+ */
 const PAYLOADS_MAX = 256;
 
 interface Payload {
   readonly parts: number;
   readonly slices: Uint8Array[];
   bytes: number;
-  /** No slice has arrived since the last call of `dropIdle`. */
+  /** Whether no slice has arrived since the last call to `dropIdle`. */
   isIdle: boolean;
 }
 
@@ -16,13 +21,17 @@ export class Assembler {
   readonly #totalBytesMax: number;
   readonly #payloads = new Map<string, Payload>();
 
-  /** @param bytesMax of one payload. @param totalBytesMax of all incomplete payloads; the one that exceeds it is dropped. */
+  /**
+   * @param bytesMax The size limit of one payload.
+   * @param totalBytesMax The size limit of all incomplete payloads. The payload that exceeds it is
+   * dropped.
+   */
   constructor(bytesMax: number, totalBytesMax = Infinity) {
     this.#totalBytesMax = totalBytesMax;
     this.#bytesMax = bytesMax;
   }
 
-  /** @returns the whole payload with its last part, else undefined. */
+  /** Adds a slice. Returns the whole payload after its last slice, and undefined otherwise. */
   add(key: string, part: number, parts: number, slice: Uint8Array): Uint8Array | undefined {
     if (parts === 1 && part === 0) return slice.length <= this.#bytesMax ? slice : undefined;
     if (part === 0) {
@@ -49,7 +58,7 @@ export class Assembler {
     return concatenate(payload.slices, payload.bytes);
   }
 
-  /** Drops the payloads that have not grown since the last call. @returns how many are left. */
+  /** Drops the payloads that have not grown since the last call, and returns how many remain. */
   dropIdle(): number {
     for (const [key, payload] of this.#payloads) {
       if (payload.isIdle) this.#payloads.delete(key);

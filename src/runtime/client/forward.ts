@@ -1,4 +1,4 @@
-/** Sends a client's request to the node that leads a cell, in as many messages as it takes. */
+/** Forwards a client request to a cell's leader, split into as many messages as needed. */
 import type { NodeId } from '../../core/lib/ids.ts';
 import type { WorkMessage } from '../../protocol/messages.ts';
 import type { NodeContext } from '../context.ts';

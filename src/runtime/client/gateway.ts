@@ -1,6 +1,7 @@
 /**
- * Clients' requests from any node to whoever leads. A write is retried with the same request key or write id until it is answered or
- * its time is up; then its outcome is unknown and the error says so.
+ * Routes client requests from any node to the leader. A write is retried with the same request key
+ * or write ID until it is answered or times out. After a timeout its outcome is unknown, and the
+ * error says so.
  */
 import { LEVEL } from '../../core/cell/spec/level.ts';
 import type { CellId, NodeId } from '../../core/lib/ids.ts';
@@ -25,37 +26,40 @@ import { levelOf, RequestDesk, tooOld, type DeskHooks } from './request-desk.ts'
 import { RequestTimer } from './request-timer.ts';
 import { specBytesAt } from './spec-bytes.ts';
 
-/** An answer to a read: a run of 100,000 modules fits. */
+/** The maximum size of a read response. It is enough for a run of 100,000 modules. */
 const ANSWER_BYTES_MAX = 256 * 1024 * 1024;
-/** Requests under way from this node. */
+/** The maximum number of requests in flight from this node. */
 const REQUESTS_MAX = 10_000;
 const RETRY_MS = 100;
 
 const decoder = new TextDecoder();
 
 export interface GatewayHooks extends DeskHooks {
-  /** Cell, and the node that leads it as far as this node knows. */
+  /** Returns this node's cell and its last known leader. */
   target(): { readonly cell: CellId | ''; readonly node: NodeId | '' };
   hinted(hint: LeaderHint): void;
-  /** Has this node seen no quorum for so long that it says so? */
+  /** Whether this node has been without a quorum for long enough to report it. */
   stalled(): boolean;
-  /** What reads of this node must not fall below. */
+  /** The oldest state that reads through this node may return. */
   readonly floor: ReadFloor;
 }
 
 export type GatewayDone<T> = (error: SkeinError | undefined, value?: T) => void;
 
-/** `again`: that node cannot answer now, so the next round of retries asks once more. `waiting`: for the rest of it. */
+/**
+ * The effect of a response. `again`: the node cannot answer now, so the request is retried.
+ * `waiting`: more of the response is expected.
+ */
 type Progress = 'finished' | 'waiting' | 'again';
 
 interface Attempt {
-  /** Returns false when nobody can be asked now. */
+  /** Sends the request. Returns false if it cannot be sent now. */
   send(id: number, node: NodeId, cell: CellId): boolean;
-  /** Handles an answer. */
+  /** Handles a response. */
   answered(from: NodeId, message: WorkMessage): Progress;
   fail(error: SkeinError): void;
   readonly timer: RequestTimer;
-  /** Whom it was sent to so far: nobody else can answer. */
+  /** The nodes that the request was sent to. Responses from any other node are ignored. */
   readonly asked: Set<NodeId>;
   node: NodeId | '';
 }
@@ -64,10 +68,10 @@ export class Gateway {
   readonly #context: NodeContext;
   readonly #hooks: GatewayHooks;
   readonly #attempts = new Map<number, Attempt>();
-  /** Reads that are being answered, by who asked. Asked once more meanwhile, a long one is not begun anew. */
+  /** Local reads in progress, by requester and ID, so that a retry does not restart a long read. */
   readonly #answering = new Set<string>();
   readonly #retries: Routine;
-  /** Takes the requests that come here from other nodes. */
+  /** Handles the requests that other nodes forward to this one. */
   readonly desk: RequestDesk;
   #id: number;
   #stopped = false;
@@ -110,12 +114,12 @@ export class Gateway {
     );
   }
 
-  /** A number that no request of this node has. */
+  /** Returns a new request ID that is unique on this node. */
   newId(): number {
     return ++this.#id;
   }
 
-  /** A finished run once more, as a new one. */
+  /** Starts a new run from a finished one. */
   rerun(
     request: Omit<Extract<ClientRequest, { type: 'rerun' }>, 'type'>,
     timeoutMs: number,
@@ -124,7 +128,10 @@ export class Gateway {
     this.#write({ type: 'rerun', ...request }, new Uint8Array(0), timeoutMs, runOf(done));
   }
 
-  /** Gives the request a write id unless it has one, so that it is applied once however often it is resent. */
+  /**
+   * Sends a write. It is given a write ID if it has none, so that it is applied once however often
+   * it is resent.
+   */
   write(request: WriteRequest, timeoutMs: number, done: GatewayDone<void>): void {
     const write = request.write ?? this.#context.newWriteId();
     this.#write({ ...request, write }, new Uint8Array(0), timeoutMs, (error) => done(error));
@@ -195,7 +202,10 @@ export class Gateway {
     });
   }
 
-  /** Asks the leader (strong, or because this node holds no log that is new enough). */
+  /**
+   * Sends a read to the leader, either for strong consistency or because this node has no
+   * sufficiently recent state.
+   */
   read(
     query: string,
     argument: Json,
@@ -230,8 +240,9 @@ export class Gateway {
       answered: (from, message) => {
         if (message.type !== 'readReply' || asked === '') return 'waiting';
         this.#hooks.hinted(message.hint);
-        // A leader that was deposed and does not know it may be behind what this node has shown already.
-        // Only the first slice is judged: newer reads may overtake a long answer.
+        // A deposed leader that has not noticed yet may be behind the state that this node already
+        // returned. Only the first slice is checked, because newer reads may overtake a long
+        // response.
         const isStale = message.part === 0 && message.index < floor.of(asked);
         if (message.code === 'NO_LEADER' || isStale) return 'again';
         floor.raise(asked, message.index);
@@ -278,20 +289,20 @@ export class Gateway {
     const { cell, node } = this.#hooks.target();
     attempt.node = '';
     attempt.timer.attempted();
-    // Of a node without a connection nobody knows which requests it understands.
+    // Without a connection, the node's protocol level and supported requests are unknown.
     if (cell === '' || node === '' || !this.#context.isThere(node)) return;
     attempt.node = node;
     attempt.asked.add(node);
     if (!attempt.send(id, node, cell)) attempt.node = '';
   }
 
-  /** The answer was "not here": the next round of retries asks again. */
+  /** Marks a request for the next retry round, after its target could not handle it. */
   #again(id: number): void {
     const attempt = this.#attempts.get(id);
     if (attempt !== undefined) attempt.node = '';
   }
 
-  /** @returns whether any request is left. */
+  /** Resends or times out pending requests. Returns whether any remain. */
   #retry(): boolean {
     for (const [id, attempt] of this.#attempts) {
       const isPending = attempt.node !== '' && attempt.node === this.#hooks.target().node;
@@ -335,7 +346,10 @@ export class Gateway {
   }
 }
 
-/** Another cell takes this one in: it answers in a moment. */
+/**
+ * Whether the request was rejected because the cell is being merged. The merge target will accept
+ * it shortly.
+ */
 function isMoving(reply: Reply): boolean {
   return reply.type === 'error' && reply.code === 'CELL_CLOSED';
 }
@@ -353,7 +367,7 @@ function giveRead(value: Json | SkeinError, done: GatewayDone<Json>): void {
   else done(undefined, value);
 }
 
-/** Whoever asked looks the run up again. */
+/** The error for a run number from a previous cell. The caller looks the run up again. */
 function otherCell(): SkeinError {
   return new SkeinError(
     'CELL_CLOSED',
@@ -365,7 +379,10 @@ function stopping(): SkeinError {
   return new SkeinError('NODE_STOPPING', 'the node stops');
 }
 
-/** @throws SkeinError FRAME_INVALID */
+/**
+ * Parses a read response.
+ * @throws SkeinError FRAME_INVALID
+ */
 function jsonOf(bytes: Uint8Array): Json {
   try {
     return JSON.parse(decoder.decode(bytes)) as Json;

@@ -1,4 +1,7 @@
-/** A request key that is used for something else by mistake: whoever did so would take the run of the first request for its own. */
+/**
+ * Detects a request key that is reused for a different run. Without this check, the client would
+ * mistake the first request's run for its own.
+ */
 import type { RunRecord } from '../../core/cell/state/state.ts';
 import type { Reply } from '../../core/cell/spec/types.ts';
 import type { Slice } from '../../core/lib/slice.ts';
@@ -12,14 +15,17 @@ export const keyUsed: Extract<Reply, { type: 'error' }> = {
   message: 'this request key was used for another run: give each run a key of its own',
 };
 
-/** Versions before level 1 know no such code. */
+/**
+ * Adapts a reply for the receiver's protocol level. REQUEST_KEY_USED does not exist before level 1.
+ */
 export function replyAt(level: number, reply: Reply | null): Reply | null {
   return reply === keyUsed && level < 1 ? { ...keyUsed, code: 'REQUEST_INVALID' } : reply;
 }
 
 /**
- * Whether the run is what the request asks for. So is every run of which too little is kept to tell.
- * @param bytes the specification of a submit.
+ * Returns whether an existing run matches the request. It is assumed to match if too little of it
+ * is retained to compare.
+ * @param bytes The encoded specification, for a submit request.
  */
 export function* asksFor(
   request: ClientRequest,

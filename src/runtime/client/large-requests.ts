@@ -1,6 +1,6 @@
 /**
- * Keeps a large forwarded request from crossing the network twice. Handling one can block the leader for long enough to cost
- * it its leadership or its connection, and a second transfer would do the same again.
+ * Avoids transferring a large forwarded request twice. Handling one can block the leader for long
+ * enough to lose its leadership or its connection, and a second transfer would do the same again.
  */
 import type { Reply } from '../../core/cell/spec/types.ts';
 import type { LeaderHint, WorkMessage } from '../../protocol/messages.ts';
@@ -9,16 +9,22 @@ import type { NodeContext } from '../context.ts';
 type Forward = Extract<WorkMessage, { type: 'forward' }>;
 type Done = (reply: Reply | undefined) => void;
 
-/** Smaller requests are cheap to send again. */
+/** The size from which a request counts as large. Smaller ones are cheap to resend. */
 export const LARGE_REQUEST_BYTES = 2 ** 20;
-/** How long and how often a request waits for this node to be elected again. */
+/**
+ * How long a request waits for this node to be re-elected. ELECTIONS_MAX limits how often it does
+ * so.
+ */
 const ELECTION_MS_MAX = 10_000;
 const ELECTION_POLL_MS = 100;
 const ELECTIONS_MAX = 3;
-/** Imported chunks that are remembered. */
+/** The number of imported merge chunks to remember. */
 const IMPORTED_MAX = 64;
 
-/** The key of a large merge chunk. It names the revision, so that equal keys mean equal runs. */
+/**
+ * Returns the key of a large merge chunk. It includes the revision, so equal keys mean equal
+ * contents.
+ */
 export function revisionKey(run: number, revision: number): string {
   return `${run}@${revision}`;
 }
@@ -38,7 +44,7 @@ export class LargeRequests {
     this.#hooks = hooks;
   }
 
-  /** Whether this node has seen this very revision of a run committed. */
+  /** Whether this node has already seen this exact revision of the run committed. */
   isImported(message: Forward): boolean {
     return this.#imported.has(nameOf(message) ?? '');
   }

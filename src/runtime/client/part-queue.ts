@@ -1,12 +1,16 @@
 /**
- * Appends payloads that take many log entries, with back-pressure from the commit. Only a window of parts is uncommitted at
- * a time, so results and claims get into the log between them. Payloads go one after the other, because the reducer holds
- * the parts of every incomplete payload in memory, and would mix those of two payloads with the same key.
+ * Appends payloads that span many log entries, with back-pressure from commits. Only a window of
+ * parts is uncommitted at a time, so results and claims can be interleaved. Payloads are appended
+ * one at a time, because the reducer holds every incomplete payload in memory and would mix up two
+ * with the same key.
  */
 import type { Command, Reply } from '../../core/cell/spec/types.ts';
 import type { Leader } from '../leader/leader.ts';
 
-/** Parts that are appended and not yet applied. A payload of at most this many parts is appended in one piece. */
+/**
+ * The maximum number of parts that are appended but not yet applied. A payload with no more parts
+ * than this is appended at once.
+ */
 const PARTS_UNCOMMITTED_MAX = 8;
 
 interface Entry {
@@ -18,7 +22,10 @@ interface Entry {
 export class PartQueue {
   readonly #entries: Entry[] = [];
 
-  /** @param done gets the first reply that is not `ok`, or else the last reply; undefined when leadership was lost. */
+  /**
+   * @param done Receives the first reply that is not `ok`, or else the last reply; undefined if
+   * leadership was lost.
+   */
   append(leader: Entry['leader'], commands: readonly Command[], done: Entry['done']): void {
     if (commands.length <= PARTS_UNCOMMITTED_MAX) leader.command(commands, done);
     else if (this.#entries.push({ leader, commands, done }) === 1) this.#start();
@@ -39,7 +46,8 @@ export class PartQueue {
       done(reply);
     };
     const fill = (): void => {
-      // The last part makes the payload take effect, so it waits until all others are known to be in the log.
+      // The last part makes the payload take effect, so it waits until all others are confirmed to
+      // be in the log.
       const last = commands.length - 1;
       const end =
         applied === last ? commands.length : Math.min(last, applied + PARTS_UNCOMMITTED_MAX);

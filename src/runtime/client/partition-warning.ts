@@ -1,9 +1,9 @@
-/** Names the nodes that may not learn of a write until a partition ends. */
+/** Builds the warning that lists the nodes that may not receive a write until a partition heals. */
 import type { NodeId } from '../../core/lib/ids.ts';
 import type { ClusterStatus, NodeView, PartitionWarning } from '../api.ts';
 import type { NodeRuntime } from '../node-runtime.ts';
 
-/** Nodes that the message names. The list in the warning is complete. */
+/** The maximum number of names in the message. The warning's `nodes` list is complete. */
 const NAMES_SHOWN_MAX = 10;
 
 export function partitionWarning(
@@ -18,7 +18,7 @@ export function partitionWarning(
     members.delete(view.nodeId);
     if (mayContinueAlone(runtime, view)) names.set(view.nodeId, view.name);
   }
-  // A node that started during the partition knows the other members only from its log.
+  // A node that started during the partition has no beacons from the other members, so use the log.
   for (const nodeId of members)
     if (runtime.host.isMember && !runtime.context.isThere(nodeId))
       names.set(nodeId, runtime.replica?.state.nodeNames.get(nodeId) ?? nodeId.slice(-8));
@@ -27,17 +27,20 @@ export function partitionWarning(
   return { nodes, message: messageOf([...names.values()]) };
 }
 
-/** Any node that may vote counts, because the leader replaces an unreachable member, which keeps its log. */
+/**
+ * Whether the node may be running work on the other side of a partition. Any node that can vote
+ * qualifies, because an unreachable member keeps its log even after the leader replaces it.
+ */
 function mayContinueAlone(runtime: NodeRuntime, { nodeId, state, lastSeenMs }: NodeView): boolean {
   const { discovery, context, host } = runtime;
   const beacon = discovery.node(nodeId)?.beacon;
   if (beacon === undefined || beacon.stopping || !beacon.votes || beacon.cell === null)
     return false;
-  // A node that took over stays on the other side until the merge, even if it is reachable again.
+  // A node that took over belongs to the other side until the merge, even if it is reachable again.
   const { id, former = [] } = beacon.cell;
   if (id !== runtime.cell && former.some((cell) => cell.id === runtime.cell)) return true;
   if (state !== 'draining') return state !== 'alive';
-  // The state of a drained node hides that it is suspect.
+  // The `draining` state hides whether a node is suspect, so check that directly.
   return lastSeenMs > discovery.silentMs || (host.isMember && !context.isThere(nodeId));
 }
 

@@ -1,4 +1,7 @@
-/** Reads by name, answered as JSON from a state: here, or on a node that was asked to. */
+/**
+ * Answers named queries from a cell's state as JSON, for this node or for one that forwarded the
+ * query.
+ */
 import {
   isRunFinal,
   type CellState,
@@ -34,19 +37,22 @@ import { acceptedWrites } from './write-ids.ts';
 
 export const RUNS_LISTED_MAX = 10_000;
 
-/** What whoever answers knows beside the state; looked at for answers that need it. */
+/**
+ * Returns what the responding node knows beyond the replicated state. It is called only for queries
+ * that need it.
+ */
 export type QueryContext = () => Omit<ExplainInit, 'progress'> & {
-  /** How far an execution says it is, as far as whoever answers has heard. */
+  /** Returns the last progress report received for an execution. */
   readonly progress?: (fence: Fence) => Progress | undefined;
-  /** How long a run has been kept that ended at this time of the log, ms. */
+  /** Returns how long a run that finished at this log time has been retained, in milliseconds. */
   readonly ageOf?: (finishedAt: number) => number;
-  /** Who led since when, as far as whoever answers has seen it. */
+  /** The leadership history observed by the responding node. */
   readonly leaders?: Leaders;
-  /** By how much the log's time went further lately than time did. */
+  /** How far log time has recently jumped ahead of elapsed time. */
   readonly leaptMs?: number;
 };
 
-/** Lists of all modules of a run are made in slices. */
+/** Answers a query. Queries that list all modules of a run yield between slices of work. */
 export function* answerInSlices(
   state: CellState,
   context: QueryContext,
@@ -81,7 +87,10 @@ export function* answerInSlices(
   return answerAtOnce(state, context, query, argument);
 }
 
-/** The `grace` of a module that outlives its cancelled run is only in what the run was submitted as. */
+/**
+ * Explains a module. For a module still stopping after its run was cancelled, this loads the
+ * original specification, the only place that has its `grace`.
+ */
 function* explainModule(
   state: CellState,
   context: QueryContext,
@@ -98,7 +107,7 @@ function* explainModule(
   return plain(moduleExplanation(module, new Explainer(state, { ...known, keptSpec: () => spec })));
 }
 
-/** What a run was submitted as, also when it has ended. */
+/** Returns the specification that a run was submitted with, even if the run has finished. */
 function* keptSpec(
   state: CellState,
   { summary, spec, source, shortId }: RunRecord,
@@ -221,7 +230,7 @@ function runsListed(state: CellState, argument: Json): Json | SkeinError {
   );
 }
 
-/** Where modules stand in their run, which is how commands of the log name them. */
+/** Resolves module names to indexes, which is how log commands refer to modules. */
 function modulePositions(state: CellState, argument: Json): Json | SkeinError {
   const { run: id, modules: names } = (argument ?? {}) as { run?: Json; modules?: Json };
   return withRun(state, id ?? null, (run) => {
@@ -233,7 +242,7 @@ function modulePositions(state: CellState, argument: Json): Json | SkeinError {
   });
 }
 
-/** @param argument `{ run, module }`, both as users name them. */
+/** @param argument `{ run, module }`, both in the forms that users type. */
 function withModule<Answer>(
   state: CellState,
   argument: Json,
@@ -258,7 +267,8 @@ function withRun<Answer>(
 function unknownRun(state: CellState, argument: Json): SkeinError {
   if (typeof argument === 'string' && isLatest(argument))
     return new SkeinError('RUN_NOT_FOUND', 'there is no run yet, so none is the latest');
-  // A whole id begins no short one. Clients of a follower ask for one with every run that it has not applied yet.
+  // A full ID cannot be a prefix of a short ID, so skip the scan. This is common: a follower's
+  // clients look up every run that it has not applied yet.
   const begun =
     typeof argument === 'string' && argument !== '' && !argument.includes('-')
       ? [...runsNewestFirst(state)].filter(({ shortId }) =>
@@ -273,7 +283,7 @@ function unknownRun(state: CellState, argument: Json): SkeinError {
   );
 }
 
-/** By name, as people call an item, or by a beginning of it that no other module has. */
+/** Finds a module by name, by an item's display name, or by a unique prefix of either. */
 function findModule(run: RunRecord, name: Json): ModuleRecord | SkeinError {
   const { modules } = run;
   const exact =
@@ -286,7 +296,7 @@ function findModule(run: RunRecord, name: Json): ModuleRecord | SkeinError {
           (module) => moduleName(module).startsWith(name) || moduleTitle(module).startsWith(name),
         )
       : [];
-  // `enc` means `encode`, though its items begin with that, too.
+  // Prefer the parent module: `enc` means `encode`, although its items have the same prefix.
   const own = begun.filter(({ item }) => item === -1);
   const found = own.length > 0 ? own : begun;
   const [first] = found;
@@ -305,7 +315,7 @@ function listed(names: readonly string[]): string {
     : names.join(', ');
 }
 
-/** Views hold nothing but JSON; this only tells the compiler. */
+/** Casts a view to `Json`. Views contain only JSON values. */
 function plain(value: unknown): Json {
   return value as Json;
 }

@@ -1,7 +1,7 @@
 /**
- * How far the newest state was that this node has shown to anybody. Reads that may be a little behind come from its own
- * copy, or from another node while it has none; without this a client would see the same run running again that it has
- * seen succeed, when the answer before was another node's.
+ * Keeps reads monotonic by tracking the newest state that this node has returned. Local reads come
+ * from the node's own replica, or from another node while it has none. Without a floor, a client
+ * could see a run succeed and then see it running again.
  */
 import type { CellId, LogIndex } from '../../core/lib/ids.ts';
 
@@ -10,17 +10,20 @@ export class ReadFloor {
   #index: LogIndex = 0;
   readonly #off: boolean;
 
-  /** @param off only true in a test that wants reads to go back. */
+  /** @param off Disables the floor. Only tests use this. */
   constructor(off = false) {
     this.#off = off;
   }
 
-  /** A read in this cell must not be answered from a state before this index. */
+  /** Returns the lowest log index from which a read in this cell may be answered. */
   of(cell: CellId | ''): LogIndex {
     return cell === this.#cell && !this.#off ? this.#index : 0;
   }
 
-  /** A state of this index was shown. Of a cell that this node left nothing more is shown. */
+  /**
+   * Records that the state at `index` was returned. The floor of a previous cell is dropped, since
+   * that cell is no longer read.
+   */
   raise(cell: CellId, index: LogIndex): void {
     this.#index = Math.max(this.of(cell), index);
     this.#cell = cell;

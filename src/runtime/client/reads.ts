@@ -1,7 +1,7 @@
 /**
- * Answers reads: from this node's own copy of the state where it has one that may be shown, else by asking the leader.
- * Never from a state before one that this node has shown already, nor, if somebody leads, from one that a restart has not
- * caught up with yet.
+ * Serves reads from the local replica if it is usable, and from the leader otherwise. A read never
+ * returns a state older than one that this node already returned. While there is a leader, it also
+ * avoids a replica that is still catching up after a restart.
  */
 import type { Json } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
@@ -21,7 +21,7 @@ export interface ReadsInit {
   readonly queryContext: QueryContext;
   gateway(): Gateway;
   replica(): Replica | undefined;
-  /** The replica while its state may be shown, though it be a little behind. */
+  /** Returns the replica if its state may be served, even if it is slightly stale. */
   current(): Replica | undefined;
   hasLeader(): boolean;
 }
@@ -33,7 +33,10 @@ export class Reads {
     this.#init = init;
   }
 
-  /** @param strong the answer must hold all that was committed before it was asked for: the leader is asked. */
+  /**
+   * @param strong Whether the response must reflect everything committed before the request. Strong
+   * reads go to the leader.
+   */
   read(query: string, argument: Json, strong: boolean, done: GatewayDone<Json>): void {
     const { context, floor } = this.#init;
     const copy = strong || context.stopped ? undefined : this.#init.current();
@@ -49,7 +52,7 @@ export class Reads {
     this.#init.gateway().read(query, argument, strong || isOld, READ_TIMEOUT_MS, done);
   }
 
-  /** Answers what another node asks; `done` gets undefined when this one cannot tell. */
+  /** Answers another node's read. `done` receives undefined if this node cannot answer. */
   answer(
     query: string,
     argument: Json,
@@ -71,7 +74,7 @@ export class Reads {
     });
   }
 
-  /** In as many turns as it takes. */
+  /** Answers a query from the replica, over as many event loop turns as needed. */
   #answerFrom(
     { state, appliedIndex: index }: Replica,
     query: string,

@@ -6,7 +6,10 @@ import type { ClientRequest } from '../../protocol/messages.ts';
 import { decodeSpec } from '../../protocol/spec-codec.ts';
 import type { Leader } from '../leader/leader.ts';
 
-/** A large submit becomes several parts, of which the last one creates the run. */
+/**
+ * Returns the commands for a request. A large submission becomes several parts, and the last one
+ * creates the run.
+ */
 export function commandsOf(request: ClientRequest, bytes: Uint8Array, leader: Leader): Command[] {
   const now = leader.stamp();
   switch (request.type) {

@@ -1,4 +1,7 @@
-/** Takes the requests of clients that other nodes send to this one: the leader records writes, every member answers reads. */
+/**
+ * Handles client requests forwarded by other nodes. The leader appends writes, and any member
+ * answers reads.
+ */
 import type { LogIndex, NodeId } from '../../core/lib/ids.ts';
 import { TABLES_LEVEL } from '../../core/cell/spec/level.ts';
 import { ok } from '../../core/cell/spec/reply.ts';
@@ -23,7 +26,7 @@ const encoder = new TextEncoder();
 export interface DeskHooks {
   leader(): Leader | undefined;
   hint(): LeaderHint;
-  /** Answers a read from this node's own state; strong ones only after a ReadIndex. */
+  /** Answers a read from the local state. A strong read first waits for a ReadIndex. */
   answer(
     query: string,
     argument: Json,
@@ -32,7 +35,7 @@ export interface DeskHooks {
   ): void;
 }
 
-/** From the state after entry `index`. */
+/** The result of a read, computed from the state after log entry `index`. */
 export interface ReadAnswer {
   readonly index: LogIndex;
   readonly value: Json | SkeinError;
@@ -43,10 +46,10 @@ export class RequestDesk {
   readonly #hooks: DeskHooks;
   readonly #intake: RequestIntake;
   readonly #large: LargeRequests;
-  /** Submissions do not wait for a merge. */
+  /** Submissions have their own queue, so that they do not wait behind a merge. */
   readonly #submits = new PartQueue();
   readonly #merges = new PartQueue();
-  /** Reads that are being answered, by who asked. A long one that is asked for again meanwhile is not begun anew. */
+  /** Reads in progress, by requester and ID, so that a retry does not restart a long read. */
   readonly #answering = new Set<string>();
 
   constructor(context: NodeContext, hooks: DeskHooks) {
@@ -56,7 +59,7 @@ export class RequestDesk {
     this.#large = new LargeRequests(context, hooks);
   }
 
-  /** Takes a part of a write that another node forwards; the last part has it recorded. */
+  /** Receives one slice of a forwarded write, and performs the write after the last slice. */
   forwarded(from: NodeId, message: Extract<WorkMessage, { type: 'forward' }>): void {
     if (this.#large.isImported(message) && message.part > 0) return;
     const taken = this.#large.isImported(message)
@@ -84,9 +87,9 @@ export class RequestDesk {
   }
 
   /**
-   * Has a request recorded, if this node leads.
-   * @param isNewer whether a later version wrote it.
-   * @param done gets undefined when this node does not lead.
+   * Appends a request to the log if this node is the leader.
+   * @param isNewer Whether the request was encoded by a newer version.
+   * @param done Receives undefined if this node is not the leader.
    */
   perform(
     request: ClientRequest,
@@ -97,7 +100,8 @@ export class RequestDesk {
     const leader = this.#hooks.leader();
     if (leader === undefined || request.type !== 'submit')
       return this.#command(request, bytes, done);
-    // What not all members know must not come into the log in parts: they would read them differently.
+    // Reduce the specification to the cell's protocol level first. Members would decode unknown
+    // fields in a multi-part submission differently.
     inTurns(
       this.#context,
       (slice) => specBytesAt(leader.level, bytes, isNewer, slice),
@@ -142,7 +146,7 @@ export class RequestDesk {
     });
   }
 
-  /** Answers a read of another node, in as many parts as it takes. */
+  /** Answers another node's read, split into as many messages as needed. */
   asked(from: NodeId, message: Extract<WorkMessage, { type: 'read' }>): void {
     const key = `${from} ${message.id}`;
     if (this.#answering.has(key)) return;
@@ -185,7 +189,7 @@ export class RequestDesk {
   }
 }
 
-/** JSON text in parts of at most SLICE_BYTES. */
+/** Encodes a value as JSON, in parts of at most SLICE_BYTES. */
 function* jsonInSlices(value: Json, slice: Slice): Generator<undefined, Uint8Array[]> {
   const parts: Uint8Array[] = [];
   let text = '';
@@ -203,7 +207,7 @@ function* jsonInSlices(value: Json, slice: Slice): Generator<undefined, Uint8Arr
   return parts;
 }
 
-/** Level of the oldest versions that know this request. */
+/** Returns the lowest protocol level that supports this request. */
 export function levelOf(request: ClientRequest): number {
   if (request.type === 'put' || request.type === 'delete') return TABLES_LEVEL;
   if (isOfCells(request)) return 3;
@@ -219,7 +223,10 @@ export const tooOld: Reply = {
     'not all nodes of the cluster are known to understand this: that is settled some seconds after its start, or when the last one is updated',
 };
 
-/** An older node sends no write id, but it resends a request under the same message id. */
+/**
+ * Adds a write ID to a request from an older node. Such a node sends none, but it reuses the
+ * message ID when it retries.
+ */
 function withWriteId(request: ClientRequest, write: string): ClientRequest {
   const { type } = request;
   return type === 'submit' || type === 'rerun' || type === 'adopt'
@@ -227,7 +234,7 @@ function withWriteId(request: ClientRequest, write: string): ClientRequest {
     : { write, ...request };
 }
 
-/** About other cells, and what they may execute. */
+/** Whether the request concerns merges or the fencing of other cells. */
 function isOfCells({ type }: ClientRequest): boolean {
   return type === 'adopt' || type === 'closed' || type === 'vouch' || type === 'insist';
 }

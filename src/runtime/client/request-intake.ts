@@ -1,6 +1,6 @@
 /**
- * Reassembles the requests that other nodes forward to this one. A large request that cannot succeed is refused at its first
- * slice, so that the sender does not transmit the rest in vain.
+ * Reassembles the requests that other nodes forward to this one. A large request that cannot
+ * succeed is rejected at its first slice, so that the sender does not transmit the rest.
  */
 import { LARGE_MERGE_LEVEL, MERGE_CHUNK_BYTES_MAX } from '../../core/cell/spec/limits.ts';
 import type { Reply } from '../../core/cell/spec/types.ts';
@@ -14,11 +14,14 @@ import { Assembler } from './assembler.ts';
 
 type Forward = Extract<WorkMessage, { type: 'forward' }>;
 
-/** The incomplete submissions of all senders together. */
+/** The size limit for the incomplete submissions of all senders together. */
 const SUBMITS_BYTES_MAX = 4 * SPEC_BYTES_MAX;
 /** An incomplete request is dropped when no slice has arrived for one to two times this long. */
 const IDLE_MS = 60_000;
-/** Nodes below level 5 queue all slices of a request at once, and their transport refuses more than 16 of them. */
+/**
+ * Nodes below level 5 queue all slices of a request at once, and their transport rejects more than
+ * 16 of them.
+ */
 const UNPACED_SLICE_BYTES = 2 ** 20;
 const UNPACED_SLICES_MAX = 16;
 
@@ -37,8 +40,10 @@ export class RequestIntake {
   }
 
   /**
-   * @param level of the cell if this node leads it, else undefined.
-   * @returns the whole payload; or a reply, where null asks the sender to try again; or undefined while slices are missing.
+   * Adds a slice of a request.
+   * @param level The cell's protocol level if this node is the leader; otherwise undefined.
+   * @returns The whole payload, a reply, null to make the sender retry, or undefined while slices
+   * are missing.
    */
   add(
     from: NodeId,
@@ -81,7 +86,10 @@ export class RequestIntake {
   }
 }
 
-/** Why a cell of this level cannot import a merge chunk of this size; undefined if it can. */
+/**
+ * Returns why a cell at this level cannot import a merge chunk of this size, or undefined if it
+ * can.
+ */
 export function chunkRefusal(
   bytes: number,
   level: number,

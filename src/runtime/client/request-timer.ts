@@ -1,11 +1,12 @@
 /**
- * Decides when a request is sent again and when it times out. A small request follows fixed times. A large request, or one
- * with a large answer, is neither restarted nor abandoned while it advances.
+ * Decides when a request is resent and when it times out. A small request uses fixed timeouts. A
+ * large request, or one with a large response, is neither restarted nor abandoned while it makes
+ * progress.
  */
 import type { NodeContext } from '../context.ts';
 import { SLICE_BYTES, slowLinkMs, type Transfer } from '../paced-sender.ts';
 
-/** How long one attempt waits for the answer to a small request. */
+/** How long one attempt waits for the response to a small request. */
 const ATTEMPT_MS = 2000;
 
 export class RequestTimer {
@@ -37,7 +38,7 @@ export class RequestTimer {
     this.#transfer = transfer;
   }
 
-  /** Records that a slice of the answer has arrived. */
+  /** Records that a slice of the response has arrived. */
   received(): void {
     this.#receivedAt = this.#context.now();
   }
@@ -58,7 +59,10 @@ export class RequestTimer {
     return now - activeAt >= ATTEMPT_MS + this.#commitMs;
   }
 
-  /** @param isPending whether the current attempt is with the node that leads now, and was not turned away. */
+  /**
+   * @param isPending Whether the current attempt was sent to the current leader and has not been
+   * rejected.
+   */
   hasExpired(isPending: boolean): boolean {
     const now = this.#context.now();
     if (now < this.#deadline) return false;

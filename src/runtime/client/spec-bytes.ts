@@ -1,4 +1,4 @@
-/** Specifications on their way to nodes of other versions. */
+/** Converts encoded run specifications for nodes that run other versions. */
 import { LEVEL } from '../../core/cell/spec/level.ts';
 import {
   needsNewer,
@@ -11,8 +11,9 @@ import { isSkeinError, type SkeinError } from '../../errors.ts';
 import { decodeSpecInSlices, encodeSpecInSlices } from '../../protocol/spec-codec.ts';
 
 /**
- * The specification as versions of this level write it, or why it cannot be read.
- * @param isNewer a later version than this one may have written it.
+ * Re-encodes a specification for the given protocol level, or returns an error if that is not
+ * possible.
+ * @param isNewer Whether a newer version may have encoded it.
  */
 export function* specBytesAt(
   level: number,
@@ -34,15 +35,21 @@ export function* specBytesAt(
   }
 }
 
-/** What two specifications have in common that ask for the same. */
+/**
+ * A normalized form of a specification, equal for equivalent specifications from different
+ * versions.
+ */
 export interface Comparable {
-  /** With what the first version knows of it: other things that it did not know may have been left out. */
+  /**
+   * The specification reduced to level 0, because newer optional fields may have been dropped in
+   * transit.
+   */
   readonly bytes: Uint8Array;
-  /** What is never left out. */
+  /** The newer fields that are never dropped. */
   readonly words: string;
 }
 
-/** @returns undefined when it cannot be read. */
+/** Normalizes a specification for comparison. Returns undefined if it cannot be decoded. */
 export function* comparableSpec(
   bytes: Uint8Array,
   slice: Slice,

@@ -1,4 +1,7 @@
-/** Checks what a client wants to read from or write to a replicated table, following `records/tables.ts`. */
+/**
+ * Validates client reads and writes of replicated tables against the declarations in
+ * `records/tables.ts`.
+ */
 import * as z from 'zod';
 import { NAME_LENGTH_MAX, ROW_VALUE_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
 import { encodeValue } from '../../core/cell/tables/values.ts';

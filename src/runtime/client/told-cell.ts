@@ -1,6 +1,6 @@
 /**
- * What the leader says of the cell each time it answers this node: when that was, and, for a node that keeps no log, how the
- * cell stands.
+ * Caches the leader's latest keepalive reply: when it arrived and, for a node without a log, the
+ * cell's membership and counts.
  */
 import type { CellId, NodeId } from '../../core/lib/ids.ts';
 import type { WorkMessage } from '../../protocol/messages.ts';
@@ -11,13 +11,13 @@ export class ToldCell {
   #answer: Answer | undefined;
   #at = -Infinity;
 
-  /** @param now monotonic ms, here and below. */
+  /** @param now Monotonic ms, as in the other methods. */
   hear(answer: Answer, now: number): void {
     this.#answer = answer;
     this.#at = now;
   }
 
-  /** Infinity if it never did. */
+  /** Returns the time since the leader's last reply; Infinity if there has been none. */
   silentMs(now: number): number {
     return now - this.#at;
   }

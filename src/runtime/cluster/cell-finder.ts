@@ -1,6 +1,7 @@
 /**
- * Which cell this node works for, and who leads it: seek, found, join, give way, go over (PROTOCOL §4, §7). Takes
- * beacons and hints in, tells worker and host what follows.
+ * Decides which cell this node works for and tracks its leader: searching for, creating, joining,
+ * closing and switching cells. It consumes beacons and leader hints, and drives the worker and the
+ * cell host. See docs/internals/leases.md and docs/internals/merges.md.
  */
 import type { CellId, NodeId } from '../../core/lib/ids.ts';
 import { nodeOfMember } from '../../core/lib/ids.ts';
@@ -18,10 +19,16 @@ import { MOVING_LEVEL, type Mover } from './mover.ts';
 import { Transit } from './transit.ts';
 import type { Worker } from '../worker/worker.ts';
 
-/** A member of an unestablished, leaderless cell waits this long in sight of another one before it goes over. */
+/**
+ * How long a member of a leaderless cell without runs waits, with another cell visible, before it
+ * switches to that cell.
+ */
 const ABANDON_AFTER_MS = 5000;
 const HINT_ADDRESSES_MAX = 16;
-/** No cell is founded for so long after a node was met that cannot be talked with. It is dialled again every minute. */
+/**
+ * After meeting a node with an incompatible version, no cell is created for this long. That node is
+ * redialled every minute.
+ */
 const FOREIGN_MS = 3 * 60_000;
 
 export interface CellFinderParts {
@@ -34,26 +41,35 @@ export interface CellFinderParts {
 export class CellFinder {
   readonly #context: NodeContext;
   readonly #parts: () => CellFinderParts;
-  /** '' while the node seeks. */
+  /** The cell that this node works for; '' while it is searching. */
   #cell: CellId | '' = '';
   #hint: LeaderHint = { cell: '', node: '', addresses: [] };
   #seekingSince: number;
   #leaderSeenAt: number;
   #otherSeenSince: number | undefined;
-  /** Since when this node has run without being held up: before, it could not hear the others. */
+  /**
+   * When this process last resumed from a pause. Silence before that time is no evidence that the
+   * leader is gone.
+   */
   #awakeSince: number;
   #tickedAt: number;
-  /** Whether a leader of this cell was heard since the node started: before, all may have changed. */
+  /**
+   * Whether this cell's leader was contacted since the node started. Until then, the node's view of
+   * the cell may be outdated.
+   */
   #hasHeardLeader = false;
   #closing = false;
   #closedSince: number | undefined;
   #stopping = false;
-  /** Nodes whose version cannot talk with this one, and when they were met. */
+  /** Peers with an incompatible version, and when each was last seen. */
   readonly #foreign = new Map<NodeId, number>();
   readonly #known: KnownCell;
   readonly #transit: Transit;
 
-  /** @param parts asked for when needed: host and worker are made with hooks that lead here. */
+  /**
+   * @param parts Resolved lazily, because the host and the worker are constructed with hooks that
+   * call this object.
+   */
   constructor(context: NodeContext, parts: () => CellFinderParts) {
     this.#context = context;
     this.#parts = parts;
@@ -83,23 +99,24 @@ export class CellFinder {
     return host.isMember ? 'member' : 'worker';
   }
 
-  /** How long ago a leader was heard, or this cell found. */
+  /** The time since the last contact with a leader, or since this cell was found. */
   get leaderSilentMs(): number {
     return this.#context.now() - this.#leaderSeenAt;
   }
 
-  /** The node goes: it announces it and neither joins nor founds any more. */
+  /** Announces that the node is stopping. It no longer joins or creates cells. */
   stop(): void {
     this.#stopping = true;
     this.#parts().discovery.publishIfChanged();
   }
 
-  // ── Who leads ──────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Leader tracking ──
 
   target(): { readonly cell: CellId | ''; readonly node: NodeId | '' } {
     const { host } = this.#parts();
     if (this.#cell === '') return { cell: '', node: '' };
-    // The log's own word while it is fresh; a member that was left out of the configuration hears of it by hints only.
+    // Prefer Raft's view of the leader while it is fresh. A member that was removed from the
+    // configuration has only hints.
     const leader = host.replica?.raft.leader ?? '';
     if (leader !== '' && host.hearsLeader())
       return { cell: this.#cell, node: nodeOfMember(leader) };
@@ -117,7 +134,10 @@ export class CellFinder {
     return { cell: this.#cell, node, addresses: addresses.slice(0, HINT_ADDRESSES_MAX) };
   }
 
-  /** What this node's beacon says of its cell. Without the log it names the cell only and repeats nobody's word. */
+  /**
+   * Returns the cell information for this node's beacon. A node without the log names the cell but
+   * does not relay its leader.
+   */
   sighting(): CellSighting | null {
     const { host, discovery } = this.#parts();
     if (this.#cell === '') return null;
@@ -136,7 +156,7 @@ export class CellFinder {
       };
     }
     const { createdAt, established, closedFor, kin, level } = replica.state;
-    // A cell that has given way takes nobody any more, so it invites nobody.
+    // A closed cell accepts no new nodes, so it does not advertise its leader.
     const { node, addresses } =
       host.hearsLeader() && closedFor === ''
         ? this.leaderHint()
@@ -162,11 +182,11 @@ export class CellFinder {
     this.followLeader();
   }
 
-  /** The leader answered a keepalive. */
+  /** Handles the member list in the leader's keepalive reply. */
   contacts(contacts: readonly Contact[]): void {
     this.#leaderSeenAt = this.#context.now();
     this.#transit.contacts(this.#cell, contacts);
-    // This node's own entry is included: an address that is not its own may be that of a clone.
+    // This node's own entry is included, because an unfamiliar address for it may reveal a clone.
     for (const { node, addresses } of contacts)
       if (addresses.length > 0) this.#context.ports.transport.learn(node, addresses);
   }
@@ -207,9 +227,10 @@ export class CellFinder {
     this.followLeader();
   }
 
-  /** This node goes on with the log of its cell, under another name. */
+  /** Switches to the new cell that continues the log of `before` after a takeover. */
   succeeded(cell: CellId, before: CellId): void {
-    // After a restored log, the worker's run numbers are those of another cell.
+    // If the previous log was restored instead, the worker's run numbers belong to a different
+    // cell.
     if (before === this.#cell) this.#parts().worker.renamed(cell);
     this.adopt(cell);
   }
@@ -219,10 +240,14 @@ export class CellFinder {
     this.#transit.restore(yields);
   }
 
-  /** What is being founded is adopted first, and then gives way like any younger cell: two cells at once would mix. */
+  /**
+   * Joins the best visible cell. A cell being created is joined first and later closed like any
+   * newer cell, because the node cannot be in two at once.
+   */
   #maybeJoin(): void {
     const { host } = this.#parts();
-    // A log with runs of a cell that nobody can name keeps its node from all others: they may not have what is in it.
+    // A log with runs from an unidentified cell keeps the node out of all other cells, which may
+    // not have those runs.
     if (host.founding || host.holdsRuns) return;
     const best = this.#parts().discovery.bestCell('');
     if (best !== undefined && !this.#stopping) this.#join(best);
@@ -239,9 +264,12 @@ export class CellFinder {
     this.#hintedBy(sighting);
   }
 
-  // ── Giving way ─────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Closing and leaving a cell ──
 
-  /** Of two cells the junior one gives way (PROTOCOL §7): at once where nothing was ever submitted, else with its runs. */
+  /**
+   * Yields to a higher-ranked cell: by closing immediately if this cell never had a run, and
+   * otherwise by merging. See docs/internals/merges.md.
+   */
   #maybeClose(other: CellSighting): void {
     const { leader, replica } = this.#parts().host;
     const state = replica?.state;
@@ -270,7 +298,10 @@ export class CellFinder {
     });
   }
 
-  /** Close is committed. The leader stays a moment, so that its followers learn of it. */
+  /**
+   * Leaves the cell once its `close` command is committed. The leader waits briefly, so that its
+   * followers learn of the commit.
+   */
   closed(senior: CellId): void {
     const closed = this.#cell;
     this.#parts().discovery.publishIfChanged();
@@ -281,7 +312,7 @@ export class CellFinder {
     });
   }
 
-  /** The leader does not take this node's session. */
+  /** Handles the leader's rejection of this node's session. */
   refused(code: string): void {
     if (code === 'MEMBER_REMOVED') {
       this.#context.note(
@@ -295,7 +326,9 @@ export class CellFinder {
     }
   }
 
-  /** This node's own log, if it has one, may not say yet which cell has imported the closed one. */
+  /**
+   * Leaves a closed cell. The local log, if there is one, may not yet show which cell imported it.
+   */
   #leaveClosedCell(): void {
     const { host, discovery } = this.#parts();
     const state = host.replica?.state;
@@ -304,20 +337,20 @@ export class CellFinder {
     else if (!host.holdsRuns && host.previous === undefined) this.#goOver('');
   }
 
-  /** Leaves the present cell for another one, or for a new search. */
+  /** Leaves the current cell for another one, or starts a new search if `to` is ''. */
   #goOver(to: CellId | ''): void {
     const { host, discovery } = this.#parts();
     this.#transit.leave(to, () => {
       this.adopt('');
       const sighting = to === '' ? undefined : discovery.leaderOf(to);
       if (sighting !== undefined) this.#join(sighting);
-      // No other cell is known to have the runs of the previous log.
+      // No other cell is known to have the runs in the previous log, so wait for the target.
       else if (host.restorable !== undefined) this.adopt(to);
       else this.#maybeJoin();
     });
   }
 
-  // ── Time ───────────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Timers ──
 
   tick(): void {
     const now = this.#context.now();
@@ -340,7 +373,10 @@ export class CellFinder {
     else this.#maybeAbandon(now);
   }
 
-  /** The cell has closed, and this node is still in it: a snapshot says so without an event, and a new leader was not there. */
+  /**
+   * Whether the node is stuck in a closed cell. This happens if it learned of the close from a
+   * snapshot, which has no events, or became leader afterwards.
+   */
   #isLeftBehind(now: number): boolean {
     const { host } = this.#parts();
     const { closedFor = '' } = host.replica?.state ?? {};
@@ -353,8 +389,9 @@ export class CellFinder {
   }
 
   /**
-   * Nobody has led for long, and those in sight cannot elect anybody. The others may be alive behind a cut: then both parts go on,
-   * and become one again later.
+   * Whether this node should take over: there has been no leader for a long time, and the reachable
+   * voters cannot elect one. If the others are alive behind a partition, both sides continue and
+   * merge later.
    */
   #isOnItsOwn(now: number): boolean {
     const { host, discovery } = this.#parts();
@@ -364,10 +401,11 @@ export class CellFinder {
     if (mutant(this.#context.init, 'nobody-goes-on')) return false;
     const { state, config } = replica;
     if (this.#silentMs(now) <= stalledMs) return false;
-    // A disk that was left out of the cell may be the last one with its runs.
+    // A disk that was removed from the configuration may still hold the last copy of the cell's
+    // runs.
     if (!host.isMember && !host.holdsRuns) return false;
     if (state.closedFor !== '' || discovery.leaderOf(replica.cell) !== undefined) return false;
-    // Who keeps the log anew has lost the disk that had the vote.
+    // A voter whose node is also a standby has lost the disk that held the vote.
     const anew = new Set(config.standbys.map(nodeOfMember));
     const lacksMajority = [config.voters, config.outgoing].some((voters) => {
       const there = voters
@@ -378,12 +416,12 @@ export class CellFinder {
     return lacksMajority && replica.levelInLog >= MOVING_LEVEL;
   }
 
-  /** How long this node has been listening without hearing a leader. */
+  /** Returns how long this node has been running without contact with a leader. */
   #silentMs(now: number): number {
     return now - Math.max(this.#leaderSeenAt, this.#awakeSince);
   }
 
-  /** Whether it could vote: it may have gone over to another cell. */
+  /** Whether the node is alive and still in this cell, and so could vote. */
   #isThere(node: NodeId): boolean {
     const { discovery } = this.#parts();
     const known = discovery.node(node);
@@ -391,7 +429,11 @@ export class CellFinder {
     return known !== undefined && discovery.isFresh(known) && known.beacon.cell?.id === this.#cell;
   }
 
-  /** With all runs only who was the second of two until now: one that was switched on may have been replaced long ago. */
+  /**
+   * Takes over. By default, only the standby of a two-node cell that has seen its leader since
+   * starting also continues the unfinished runs. A node that just started may have been replaced
+   * long ago.
+   */
   #goOn(): void {
     const { host } = this.#parts();
     const wasThere =
@@ -400,13 +442,19 @@ export class CellFinder {
     host.succeed(this.#context.init.takeover !== 'always' && !isSecond);
   }
 
-  /** It may well be a member of the cluster that this node looks for. */
+  /**
+   * Records a peer with an incompatible version. It may belong to the cluster that this node is
+   * searching for.
+   */
   foreign(peer: NodeId, why: string): void {
     this.#foreign.set(peer, this.#context.now());
     this.#context.troubles.report('version-mismatch', why, FOREIGN_MS);
   }
 
-  /** Whoever can be talked with has another version now, or had only just begun to listen. */
+  /**
+   * Clears the version mismatch of a peer that connected: it was upgraded, or had only just started
+   * listening.
+   */
   peerUp(peer: NodeId): void {
     if (this.#foreign.delete(peer) && this.#foreign.size === 0)
       this.#context.troubles.clear('version-mismatch');
@@ -425,16 +473,16 @@ export class CellFinder {
       return;
     const { seekMs, seekStepMs, stalledMs } = this.#context.timing;
     if (this.#seesForeign(now)) return;
-    // Somebody names a cell that nobody leads at the moment: most likely it elects. Or this node knows one from before it
-    // started, and nobody of it is there yet.
+    // Wait longer if a beacon names a leaderless cell, which is probably holding an election, or if
+    // this node worked for a cell before it restarted and has not found it yet.
     const patience = discovery.seesCell() || this.#known.isMissed() ? stalledMs : seekMs;
     const wait = discovery.lowestSeeker() ? patience : patience + seekStepMs;
     if (now - this.#seekingSince >= wait) host.found();
   }
 
   /**
-   * Nobody leads the cell we know and another one is in sight. A worker without a log simply goes over; whoever has one does
-   * so only when, as far as that log says, nothing was ever submitted here (it then returns as a new member).
+   * Switches to another visible cell if this one has no leader. A node without a log simply
+   * switches. A node with a log does so only if that log has no runs, and joins as a new member.
    */
   #maybeAbandon(now: number): void {
     const { host, discovery } = this.#parts();
@@ -464,7 +512,7 @@ export class CellFinder {
       'cell-abandoned',
       `nobody leads cell ${this.#cell.slice(0, 8)}; going over to ${other.id.slice(0, 8)}`,
     );
-    // What is executed here is executed for that cell from now on.
+    // The other cell is this one's successor, so running executions continue for it.
     if (replica === undefined && other.former?.some(({ id }) => id === this.#cell) === true) {
       this.succeeded(other.id, this.#cell);
       this.#hintedBy(other);

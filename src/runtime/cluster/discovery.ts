@@ -1,6 +1,7 @@
 /**
- * Who is around: beacons out, beacons in, the table of nodes seen. Everything here is a hint (PROTOCOL §0 point 8); the
- * decisions that follow from it (found, join, close) are taken by the runtime with the rules of `cells`.
+ * Node discovery: publishes and receives beacons, and maintains the table of known nodes.
+ * Everything here is only a hint. The runtime decides whether to create, join or close a cell,
+ * using the rules in `cells`.
  */
 import type { CellId, NodeId } from '../../core/lib/ids.ts';
 import { isSenior } from '../../core/cell/merge/rank.ts';
@@ -11,15 +12,24 @@ import type { Beacon, CellSighting, MachineRoom, ToldTrouble } from '../../proto
 import type { Timer } from '../../ports/clock.ts';
 import type { NodeContext } from '../context.ts';
 
-/** Nodes remembered; the one heard longest ago goes first. */
+/** The maximum number of known nodes. The least recently seen is dropped first. */
 const NODES_MAX = 10_000;
-/** Beacons a second that one node should have to take, at any cluster size (PROTOCOL §4). */
+/**
+ * The target maximum rate of beacons that a node receives, at any cluster size. See
+ * docs/internals/leases.md.
+ */
 const BEACONS_PER_SECOND_MAX = 25;
-/** The same for a moment: while all look for each other, or all say at once that they found a cell. */
+/**
+ * The beacon rate allowed in bursts, such as when all nodes are searching or have just found a
+ * cell.
+ */
 const BEACONS_IN_BURST_MAX = 250;
-/** While nobody is found yet, beacons come faster. */
+/** The shorter beacon interval used while the node is searching for a cell. */
 const SEEKING_BEACON_MS = 500;
-/** Whoever connects within this time is told what the last one was told: a hundred may come at once. */
+/**
+ * How long an encoded beacon is reused to greet new connections, since a hundred may arrive at
+ * once.
+ */
 const GREETING_KEPT_MS = 100;
 
 /** The most nodes that `votersOf` lists, so that the list fits into one log entry. */
@@ -27,7 +37,7 @@ const VOTERS_LISTED_MAX = 1000;
 
 export interface KnownNode {
   readonly beacon: Beacon;
-  /** Monotonic ms. */
+  /** When the beacon was received, in monotonic ms. */
   readonly seenAt: number;
 }
 
@@ -50,12 +60,15 @@ export class Discovery {
   readonly #hooks: DiscoveryHooks;
   readonly #nodes = new Map<NodeId, KnownNode>();
   /**
-   * Who said last time what `leaderOf` answered: asked at every beacon, and thousands of nodes would be gone through.
+   * Caches the node whose beacon `leaderOf` last used for each cell. `leaderOf` is called for every
+   * beacon, and would otherwise scan thousands of nodes.
    */
   readonly #leaderTold = new Map<CellId, KnownNode>();
   #sequence = 0;
   #announced = '';
-  /** What all say at once is spread over some time. */
+  /**
+   * A beacon scheduled with a random delay, to spread out changes that all nodes announce at once.
+   */
   #soon: Timer | undefined;
   #greeting: { readonly bytes: Uint8Array; readonly at: number; readonly key: string } | undefined;
   #tooLarge = false;
@@ -82,12 +95,12 @@ export class Discovery {
     return seeking ? Math.min(Math.max(SEEKING_BEACON_MS, this.#burstMs), steady) : steady;
   }
 
-  /** In so much time every node can say something. */
+  /** The time that all nodes need to send one beacon each at the burst rate. */
   get #burstMs(): number {
     return (this.#nodes.size / BEACONS_IN_BURST_MAX) * 1000;
   }
 
-  /** How long a node may be silent before it counts as gone. */
+  /** How long a node may be silent before it is considered gone. */
   get silentMs(): number {
     return (
       4 *
@@ -103,8 +116,8 @@ export class Discovery {
   }
 
   /**
-   * Publishes when what others act on (cell, leader, stopping) is not what the last beacon said: at once, but for what all nodes
-   * of a large cluster say at the same moment, and nobody waits for.
+   * Publishes a beacon if a field that other nodes act on (cell, leader, stopping) has changed. In
+   * a large cluster, changes that no node is waiting for are published after a random delay.
    */
   publishIfChanged(): void {
     const key = this.#said();
@@ -119,7 +132,7 @@ export class Discovery {
     }
   }
 
-  /** What others act on. */
+  /** Returns a fingerprint of the beacon fields that other nodes act on. */
   #said(): string {
     const { cell, stopping, troubles } = this.#hooks.self();
     const known = troubles.map(({ node, code }) => `${node} ${code}`).join(' ');
@@ -138,8 +151,9 @@ export class Discovery {
   }
 
   /**
-   * With few addresses, without troubles and programs that were found since the start, if it gets too large otherwise; undefined if it cannot be made to fit, which
-   * is told once.
+   * Encodes this node's beacon. If it is too large, it is retried with fewer addresses and without
+   * conditions or tools found since startup. If it still does not fit, this logs an error once and
+   * returns undefined.
    */
   #encode(): Uint8Array | undefined {
     this.#sequence += 1;
@@ -175,7 +189,8 @@ export class Discovery {
       version: init.version,
       sequence: this.#sequence,
       votes: init.vote,
-      // What was found since is least needed: the leader has it from the session.
+      // Tools found since startup are the first to be dropped, because the leader also gets them
+      // through the session.
       capabilities: troublesMax === 0 ? init.capabilities : this.#context.capabilities,
       load,
       receiveBytesPerSecond,
@@ -190,7 +205,10 @@ export class Discovery {
     };
   }
 
-  /** @param from the connection or gossip author it came by; a beacon speaks for its own node only. */
+  /**
+   * @param from The authenticated sender or gossip author. A beacon is accepted only from the node
+   * that it describes.
+   */
   receive(from: NodeId, bytes: Uint8Array): void {
     let beacon: Beacon;
     try {
@@ -232,7 +250,10 @@ export class Discovery {
     }
   }
 
-  /** Nodes silent for longer than `memberForgottenMs` are neither shown nor dialled any more. */
+  /**
+   * Drops nodes that have been silent for longer than `memberForgottenMs`. They are no longer
+   * listed or dialled.
+   */
   forgetOld(): void {
     const oldest = this.#context.now() - this.#context.timing.memberForgottenMs;
     for (const [node, { seenAt }] of this.#nodes) {
@@ -254,7 +275,7 @@ export class Discovery {
     return this.#context.now() - known.seenAt <= this.silentMs && !known.beacon.stopping;
   }
 
-  /** The most senior cell that somebody fresh says has a leader. */
+  /** Returns the highest-ranked cell that has a leader, according to fresh beacons. */
   bestCell(except: CellId | ''): CellSighting | undefined {
     let best: CellSighting | undefined;
     for (const known of this.#nodes.values()) {
@@ -271,7 +292,7 @@ export class Discovery {
     return best;
   }
 
-  /** A cell that is led, and went on where this one was. */
+  /** Returns a cell that has a leader and took over from the given cell. */
   successorOf(cell: CellId): CellSighting | undefined {
     for (const known of this.#nodes.values()) {
       const other = known.beacon.cell;
@@ -281,7 +302,10 @@ export class Discovery {
     return undefined;
   }
 
-  /** Returns the nodes that could lead a cell: its leader, and all that may vote and were last seen in it. */
+  /**
+   * Returns the nodes that could lead a cell: its leader, and all nodes that can vote and were last
+   * seen in it.
+   */
   votersOf(cell: CellId): NodeId[] {
     const nodes = new Set<NodeId>();
     for (const { beacon } of this.#nodes.values()) {
@@ -293,14 +317,14 @@ export class Discovery {
     return [...nodes].slice(0, VOTERS_LISTED_MAX);
   }
 
-  /** Does somebody fresh name a cell, led or not? */
+  /** Whether any fresh beacon names a cell, with or without a leader. */
   seesCell(): boolean {
     for (const known of this.#nodes.values())
       if (known.beacon.cell !== null && this.isFresh(known)) return true;
     return false;
   }
 
-  /** Newest word on who leads this cell. */
+  /** Returns the highest-term report of the cell's leader among fresh beacons. */
   leaderOf(cell: CellId): CellSighting | undefined {
     let best = this.#leaderTold.get(cell);
     if (best === undefined || !this.isFresh(best)) {
@@ -319,7 +343,7 @@ export class Discovery {
     return best?.beacon.cell ?? undefined;
   }
 
-  /** A new beacon may say more than the one remembered, or take back what it said. */
+  /** Updates the cache for `leaderOf`. A new beacon may supersede or retract the cached one. */
   #remember(before: KnownNode | undefined, now: KnownNode): void {
     const cellBefore = before?.beacon.cell?.id;
     if (cellBefore !== undefined && this.#leaderTold.get(cellBefore) === before)
@@ -331,8 +355,9 @@ export class Discovery {
   }
 
   /**
-   * Whether no other node that looks for a cell, and may vote, has a lower id. The lowest one founds a cell first; all others
-   * wait for a step longer, so that they find that cell instead of founding their own.
+   * Whether this node has the lowest ID among the searching nodes that can vote. That node creates
+   * a cell first. The others wait one step longer, so that they find its cell instead of creating
+   * their own.
    */
   lowestSeeker(): boolean {
     for (const known of this.#nodes.values()) {

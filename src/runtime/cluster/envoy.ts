@@ -1,4 +1,4 @@
-/** Has something recorded in a cell that this node does not belong to. */
+/** The merge client: sends writes to the leader of a cell that this node does not belong to. */
 import type { CellId, NodeId } from '../../core/lib/ids.ts';
 import type { Reply } from '../../core/cell/spec/types.ts';
 import type { CellSighting, ClientRequest, WorkMessage } from '../../protocol/messages.ts';
@@ -7,18 +7,21 @@ import { LARGE_REQUEST_BYTES } from '../client/large-requests.ts';
 import type { NodeContext } from '../context.ts';
 import { SLICE_BYTES, slowLinkMs, type Transfer } from '../paced-sender.ts';
 
-/** Before a request is sent again, maybe to another leader; and for all that is on its way, as a slow line takes it. */
+/**
+ * The base delay before a request is resent, possibly to a new leader. Time for the pending bytes
+ * to cross a slow link is added.
+ */
 const ATTEMPT_MS = 1000;
-/** A large request that was sent whole this many times without an answer is given up. */
+/** A large request is abandoned after it was sent in full this many times without a response. */
 const LARGE_SENDS_MAX = 2;
-/** While nobody can be asked. */
+/** The retry interval while the other cell's leader is unreachable. */
 const RETRY_MS = 100;
-/** Without any answer to anything the other cell is taken for gone. */
+/** The other cell is considered gone after this long without any response. */
 const PATIENCE_MS = 5000;
 
 export interface EnvoyHooks {
   leaderOf(cell: CellId): CellSighting | undefined;
-  /** A number that no other request of this node has. */
+  /** Returns a new request ID that is unique on this node. */
   newId(): number;
 }
 
@@ -28,7 +31,7 @@ interface Errand {
   readonly bytes: Uint8Array;
   readonly done: (reply: Reply | undefined) => void;
   node: NodeId | '';
-  /** Until then it waits for an answer. */
+  /** When the current attempt stops waiting for a response. */
   until: number;
   transfer: Transfer | undefined;
   /** The most slices that any attempt has sent. */
@@ -41,7 +44,7 @@ export class Envoy {
   readonly #context: NodeContext;
   readonly #hooks: EnvoyHooks;
   readonly #errands = new Map<number, Errand>();
-  /** When each cell was first asked, or last answered or accepted new slices. */
+  /** When each cell last responded or accepted new slices, or else when it was first contacted. */
   readonly #heardAt = new Map<CellId, number>();
 
   constructor(context: NodeContext, hooks: EnvoyHooks) {
@@ -49,7 +52,10 @@ export class Envoy {
     this.#hooks = hooks;
   }
 
-  /** @param done gets undefined when nobody has answered for PATIENCE_MS. */
+  /**
+   * Sends a request to a cell.
+   * @param done Receives undefined if the cell has not responded for PATIENCE_MS.
+   */
   ask(
     cell: CellId,
     request: ClientRequest,
@@ -121,7 +127,7 @@ export class Envoy {
     return left;
   }
 
-  /** How long a slow line takes for all that this cell is being told. */
+  /** Returns how long all pending requests to this cell would take over a slow link. */
   #underWayMs(cell: CellId): number {
     let bytes = 0;
     for (const errand of this.#errands.values())
@@ -129,12 +135,13 @@ export class Envoy {
     return slowLinkMs(bytes);
   }
 
-  /** @returns whether it was this node's errand that is answered. */
+  /** Handles a reply. Returns whether it belongs to one of this client's requests. */
   answered(from: NodeId, message: Extract<WorkMessage, { type: 'forwardReply' }>): boolean {
     const errand = this.#errands.get(message.id);
     if (errand === undefined) return false;
     if (errand.node !== from) return true;
-    // Who does not lead there says null: the next try asks whoever does.
+    // A null reply means that the node is not the leader. The next attempt looks up the leader
+    // again.
     if (message.reply === null) {
       errand.until = 0;
       errand.transfer?.cancel();

@@ -1,6 +1,7 @@
 /**
- * Which cell a node without a log works for, kept over restarts. Members know it from their log; all others would take
- * themselves for new, and found a cell of their own when they start before their network, or before everybody else.
+ * Persists which cell a node without a log works for. Members recover this from their log. Without
+ * it, other nodes would consider themselves new and create their own cell if they started before
+ * the network or before their peers.
  */
 import type { CellId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
@@ -8,12 +9,15 @@ import type { NodeContext } from '../context.ts';
 import { readSmall, writeSmall } from '../storage/small-file.ts';
 
 export const KNOWN_CELL_FILE = 'works-for';
-/** Who came a moment ago may be about to get the log. */
+/**
+ * How long to wait before persisting the cell, because a node that just joined may be about to
+ * receive the log.
+ */
 const SETTLED_MS = 5000;
 
 export class KnownCell {
   readonly #context: NodeContext;
-  /** As far as the disk says; undefined = not looked at yet. */
+  /** The cell recorded on disk; undefined until the file has been read. */
   #stored: CellId | '' | undefined;
   #cell: CellId | '' = '';
   #since = 0;
@@ -23,7 +27,10 @@ export class KnownCell {
     this.#context = context;
   }
 
-  /** Whether this node worked for a cell before it started, while it has found none since. */
+  /**
+   * Whether this node worked for a cell before it restarted. Call this only while it is searching
+   * for one.
+   */
   isMissed(): boolean {
     if (mutant(this.#context.init, 'known-cell-forgotten')) return false;
     if (this.#stored === undefined) {
@@ -39,7 +46,7 @@ export class KnownCell {
     return this.#stored !== '';
   }
 
-  /** To be called again and again while the node has a session there and no log. */
+  /** Records the cell. Call this periodically while the node has a session there but no log. */
   worksFor(cell: CellId | ''): void {
     const now = this.#context.now();
     if (cell !== this.#cell) {

@@ -1,6 +1,7 @@
 /**
- * A node that goes in good order: takes no new work, finishes or hands back what it has, is taken out of the
- * configuration, ends its session. Then, and only then, nobody waits for it. Both sides of it are here.
+ * Graceful departure of a node: it stops taking work, finishes or requeues its modules, is removed
+ * from the configuration and ends its session, so that the cluster does not wait for it afterwards.
+ * This file implements both the leaving node's side and the leader's.
  */
 import type { CellId, NodeId, SessionId } from '../../core/lib/ids.ts';
 import type { WorkMessage } from '../../protocol/messages.ts';
@@ -10,11 +11,14 @@ import type { CellHost } from '../cell-host.ts';
 import type { NodeContext } from '../context.ts';
 import type { Worker } from '../worker/worker.ts';
 
-/** What runs may finish within this time; then it is handed back. */
+/** How long running modules may take to finish before they are requeued. */
 const FINISH_MS = 30_000;
-/** Handing back: after SIGTERM, the grace and SIGKILL, the way to the leader. */
+/**
+ * The time allowed for reporting requeued modules to the leader, after SIGTERM, the grace period
+ * and SIGKILL.
+ */
 const TELL_MS = 3_000;
-/** How long the cell may take to let this node go. */
+/** How long the node waits for the leader to release it. */
 const DEPART_MS = 10_000;
 const POLL_MS = 50;
 const ASK_EVERY_MS = 100;
@@ -31,11 +35,11 @@ export class Leaver {
   readonly #parts: LeaverParts;
   readonly #firstId: number;
   #asked: number;
-  /** Whom it was last asked: nobody else can let this node go. */
+  /** The node that received the last leave request. Only its reply can release this node. */
   #askedNode: NodeId | '' = '';
   #gone = false;
   #handedBack = false;
-  /** Others do not have yet what this many modules left here. */
+  /** The number of modules whose artifacts exist only on this node. */
   #lastCopies = 0;
 
   constructor(context: NodeContext, parts: LeaverParts) {
@@ -44,7 +48,10 @@ export class Leaver {
     this.#firstId = this.#asked = context.firstId();
   }
 
-  /** @param now hand back at once. A second call hurries a first one. */
+  /**
+   * @param now Whether to requeue running modules immediately. A second call can speed up an
+   * earlier one.
+   */
   leave(now: boolean, done: () => void): void {
     const { worker } = this.#parts;
     const started = this.#context.now();
@@ -52,7 +59,7 @@ export class Leaver {
     this.#handedBack ||= now;
     let handBackAt = now ? started : started + FINISH_MS;
     let handBackMs = GRACE_MS + TELL_MS;
-    /** Who is in a hurry waits for no longer grace than the usual one. */
+    /** When leaving immediately, modules get no more than the default grace period. */
     let killAt = now ? started + GRACE_MS : Infinity;
     let departAt = Infinity;
     let handOverUntil = Infinity;
@@ -95,7 +102,11 @@ export class Leaver {
     );
   }
 
-  /** @param handOver stays until others have what only this node has. */
+  /**
+   * Sends a leave request.
+   * @param handOver Whether to stay until other nodes have copied the files that only this node
+   * has.
+   */
   #ask(handOver: boolean): void {
     const { cell, node } = this.#parts.target();
     if (cell === '' || node === '') return;

@@ -1,11 +1,11 @@
 /**
- * A loop that is late again and again makes a bad leader, although each delay is short enough to keep the office
- * (PROTOCOL §4). Told how late each turn of a timer was, it says when that has gone on for too long.
+ * Detects sustained event loop lag. A node that is constantly late is a poor leader, even if each
+ * delay is too short to cost it the leadership. See docs/internals/leases.md.
  */
 
-/** So long it has to go on. */
+/** How long the lag must last before it is reported. */
 const LAGGING_MS = 5000;
-/** A second without a late turn ends it. */
+/** This much time without a late tick ends a period of lag. */
 const PAUSE_MS = 1000;
 
 export class LoopLag {
@@ -13,12 +13,12 @@ export class LoopLag {
   #since = 0;
   #lateAt = -Infinity;
 
-  /** @param limitMs a turn later than this is late. */
+  /** @param limitMs The delay above which a tick counts as late. */
   constructor(limitMs: number) {
     this.#limitMs = limitMs;
   }
 
-  /** @returns true once for each time that the loop has been lagging for so long. */
+  /** Records a timer tick. Returns true once for every LAGGING_MS of sustained lag. */
   turn(now: number, lateMs: number): boolean {
     if (lateMs <= this.#limitMs) return false;
     if (now - this.#lateAt > PAUSE_MS) this.#since = now;

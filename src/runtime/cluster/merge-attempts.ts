@@ -1,4 +1,7 @@
-/** Tracks the attempts of this node to merge its cell into another: how far they are, why they fail, and when the next is due. */
+/**
+ * Tracks this node's attempts to merge its cell into another: their progress, why they fail, and
+ * when the next is due.
+ */
 import type { Reply } from '../../core/cell/spec/types.ts';
 import type { CellId } from '../../core/lib/ids.ts';
 import type { CellSighting } from '../../protocol/messages.ts';
@@ -6,10 +9,15 @@ import type { NodeContext } from '../context.ts';
 import { SLICE_BYTES } from '../paced-sender.ts';
 import type { Merge, MergeObstacle } from './merge-reports.ts';
 
-/** The pause after a failed attempt. It doubles with each refusal, and each failure that wasted a large transfer. */
+/**
+ * The initial pause after a failed attempt. It doubles with each rejection, and with each failure
+ * that wasted a large transfer.
+ */
 export const AGAIN_MS = 5000;
 const AGAIN_MS_MAX = 600_000;
-/** An upgrade of the other side is noticed within this time. */
+/**
+ * The maximum pause while waiting for an upgrade, so that the upgrade is noticed within this time.
+ */
 const UPGRADE_AGAIN_MS_MAX = 60_000;
 const LARGE_TRANSFER_BYTES = 16 * SLICE_BYTES;
 /** An attempt that has not advanced for this long is reported as waiting. */
@@ -27,7 +35,10 @@ export class MergeAttempts {
     this.#context = context;
   }
 
-  /** Whether an attempt may begin. Another target, or a new leader there, ends a long pause: it may answer differently. */
+  /**
+   * Whether an attempt may start. A different target, or a new leader there, ends a long pause
+   * because it may respond differently.
+   */
   isDue(from: CellId, { id: into, term }: CellSighting): boolean {
     const now = this.#context.now();
     const known = this.#between;
@@ -41,13 +52,19 @@ export class MergeAttempts {
     return now >= this.#notBefore;
   }
 
-  /** The merge target is known from gossip only. That is normal for a moment, while the connection opens. */
+  /**
+   * Reports that the merge target is known only from gossip. That is normal for a moment, while the
+   * connection opens.
+   */
   unconnected(): void {
     const merge = this.#merge;
     if (merge.report().forMs >= AGAIN_MS) merge.blocked('unreachable', UNREACHABLE);
   }
 
-  /** One side cannot merge at all. A cell that has just started needs a moment to raise its level. */
+  /**
+   * Reports that one side's version cannot merge. The report is delayed, because a new cell needs a
+   * moment to raise its level.
+   */
   tooOld(isTarget: boolean): void {
     const merge = this.#merge;
     if (merge.report().forMs < AGAIN_MS) return;
@@ -57,7 +74,7 @@ export class MergeAttempts {
     );
   }
 
-  /** The merge target could import this cell, but would lose a part of its state. */
+  /** Reports that the merge target could import this cell but would lose part of its state. */
   targetIsOlder(): void {
     const merge = this.#merge;
     if (merge.report().forMs < AGAIN_MS) return;
@@ -67,7 +84,10 @@ export class MergeAttempts {
     );
   }
 
-  /** Called regularly during an attempt. @param bytesLeft what remains to be sent of the chunks in transit. */
+  /**
+   * Updates the progress. Call this regularly during an attempt.
+   * @param bytesLeft The unsent bytes of the chunks in transit.
+   */
   watch(bytesLeft: number): void {
     const merge = this.#merge;
     if (bytesLeft !== merge.bytesLeft) this.#advancedAt = this.#context.now();
@@ -80,7 +100,7 @@ export class MergeAttempts {
       );
   }
 
-  /** @param runsLeft the runs that the merge target does not have yet. */
+  /** @param runsLeft The number of runs that the merge target does not have yet. */
   counted(runsLeft: number): void {
     const merge = this.#merge;
     if (runsLeft < merge.runsLeft) merge.advanced();
@@ -90,8 +110,8 @@ export class MergeAttempts {
 
   /**
    * Records why a chunk was not imported, and schedules the next attempt.
-   * @param what names the chunk for people.
-   * @param reply undefined when the merge target did not answer.
+   * @param what Describes the chunk in messages.
+   * @param reply Undefined if the merge target did not respond.
    */
   failed(what: string, bytes: number, reply: Reply | undefined): void {
     const error = reply?.type === 'error' ? reply : undefined;
@@ -103,7 +123,7 @@ export class MergeAttempts {
       error === undefined ? UNREACHABLE : `${what} is refused (${error.code}): ${error.message}`,
     );
     const now = this.#context.now();
-    // The chunks of one attempt often fail together.
+    // The chunks of one attempt often fail together, so back off only once.
     if (now < this.#notBefore) return;
     // A cell that is being merged itself imports nothing, but its own merge target will.
     const isPassing = error === undefined || error.code === 'CELL_CLOSED';

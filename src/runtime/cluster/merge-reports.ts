@@ -8,9 +8,14 @@ import { MERGES_TOLD_MAX } from '../../protocol/limits.ts';
 import type { MergeReport } from '../../protocol/messages.ts';
 import { TROUBLE_TEXT_LENGTH_MAX } from '../limits.ts';
 
-/** A merge is no longer reported when nothing has concerned it for this long: the other cell is out of sight again. */
+/**
+ * A merge is no longer reported after this long without activity, which means that the other cell
+ * is unreachable again.
+ */
 const REPORTED_MS = 15_000;
-/** Obstacles of one merge that are remembered as logged. Further ones appear in `status` only. */
+/**
+ * The maximum number of distinct obstacles logged per merge. Further ones appear only in `status`.
+ */
 const LOGGED_MAX = 16;
 
 /**
@@ -29,7 +34,10 @@ export class Merge {
   readonly from: CellId;
   readonly into: CellId;
   touchedAt = 0;
-  /** Runs that the merge target does not have yet, and bytes that are left of those in transit. */
+  /**
+   * The number of runs that the merge target does not have yet. `bytesLeft` is the unsent part of
+   * those in transit.
+   */
   runsLeft = 0;
   bytesLeft = 0;
   readonly #context: Context;
@@ -50,7 +58,7 @@ export class Merge {
     this.#detail = '';
   }
 
-  /** @param detail says what is wrong and what to do, without a full stop. */
+  /** @param detail What is wrong and what to do, without a full stop. */
   blocked(obstacle: MergeObstacle, detail: string): void {
     this.#obstacle = obstacle;
     this.#detail = detail.slice(0, TROUBLE_TEXT_LENGTH_MAX).toWellFormed();
@@ -88,7 +96,7 @@ export class MergeReports {
     this.#context = context;
   }
 
-  /** Finds or begins the report of this merge, and keeps it alive. */
+  /** Finds or creates the report for this merge, and keeps it from expiring. */
   of(from: CellId, into: CellId): Merge {
     let merge = this.#current().find((one) => one.from === from && one.into === into);
     if (merge === undefined) {
@@ -99,7 +107,7 @@ export class MergeReports {
     return merge;
   }
 
-  /** This cell has merged into another one. */
+  /** Drops the reports of a cell that has finished merging into another. */
   ended(from: CellId): void {
     this.#merges = this.#merges.filter((merge) => merge.from !== from);
   }

@@ -1,7 +1,8 @@
 /**
- * Moves a cell with all its runs into a senior one (PROTOCOL §7); only its leader does. What has ended goes first, while the
- * rest goes on. Then nothing new is begun, all that has changed is sent again, and the cell closes as soon as the other one has
- * everything. When that one vanishes before, all goes on here as if nothing had been.
+ * Merges this cell and all its runs into a higher-ranked cell. It runs on the leader only. Finished
+ * runs are sent first, while work continues. Then scheduling stops, everything that has changed is
+ * sent, and the cell closes once the merge target has it all. If the target disappears before that,
+ * this cell resumes unchanged. See docs/internals/merges.md.
  */
 import { hasRivals } from '../../core/cell/state/remote-executions.ts';
 import { specOf } from '../../core/cell/state/accessors.ts';
@@ -31,13 +32,16 @@ import type { Envoy } from './envoy.ts';
 import { AGAIN_MS, MergeAttempts } from './merge-attempts.ts';
 import { encodeRunChunk, type RunChunk } from './run-chunk.ts';
 
-/** Level of the first versions that can take in another cell. */
+/** The first protocol level that supports importing another cell. */
 export const MOVING_LEVEL = 3;
-/** Runs that are on their way at once, and bytes of them: one run may have more. */
+/**
+ * The limits on the number and total size of runs in transit. A single run may exceed the size
+ * limit.
+ */
 const UNDER_WAY_MAX = 16;
 const UNDER_WAY_BYTES = 2 ** 20;
 
-/** Stands for the replicated tables among the numbers of the runs that were sent. No run has this number. */
+/** The key for the replicated tables in the map of sent runs. No run has this number. */
 const TABLES = 0;
 
 export interface MoverHooks {
@@ -53,7 +57,10 @@ export class Mover {
   readonly #hooks: MoverHooks;
   #leader: Leader | undefined;
   readonly #attempts: MergeAttempts;
-  /** What a senior cell has, also from a try that came to nothing: runs, and what they were when they were sent. */
+  /**
+   * The runs that the merge target already has, with the revision sent. This survives failed
+   * attempts.
+   */
   #sent:
     | { readonly from: CellId; readonly to: CellId; readonly runs: Map<RunNumber, LogIndex> }
     | undefined;
@@ -66,7 +73,7 @@ export class Mover {
     this.#attempts = new MergeAttempts(context);
   }
 
-  /** Another cell is in sight that is senior to this one, and led. */
+  /** Starts a merge if possible. Called when a higher-ranked cell with a leader is visible. */
   sighted(senior: CellSighting): void {
     const leader = this.#hooks.leader();
     const replica = this.#hooks.replica();
@@ -78,7 +85,8 @@ export class Mover {
       ? transport.levelOf(senior.leader)
       : undefined;
     if (!this.#attempts.isDue(replica.cell, senior)) return;
-    // A large run that this node began to send in an earlier term still counts when it arrives.
+    // A large run that this node started sending in an earlier term is still imported when it
+    // arrives, so wait for it.
     const { envoy } = this.#hooks;
     if (envoy.hasLargeRequest()) return this.#attempts.watch(envoy.bytesLeft());
     if (level === undefined) return this.#attempts.unconnected();
@@ -106,7 +114,7 @@ export class Mover {
     });
   }
 
-  /** Whoever led before may have gone in the middle of it. */
+  /** Reports progress, and resumes or cancels a merge that a previous leader left unfinished. */
   tick(): void {
     const leader = this.#hooks.leader();
     const { movingTo = '' } = this.#hooks.replica()?.state.kin ?? {};
@@ -116,7 +124,8 @@ export class Mover {
     if (leader === undefined || movingTo === '' || isClosed || this.#leader === leader) return;
     const senior = this.#hooks.leaderOf(movingTo);
     if (senior !== undefined) this.sighted(senior);
-    // A moving cell starts nothing, so it must not wait out the pauses between failed attempts.
+    // A merging cell starts no modules, so cancel the merge instead of idling through the pause
+    // between attempts.
     if (this.#leader === leader || this.#hooks.envoy.hasLargeRequest()) return;
     this.#idleSince ??= this.#context.now();
     if (this.#context.now() - this.#idleSince < AGAIN_MS) return;
@@ -133,7 +142,7 @@ export class Mover {
     return { type: 'move', now: leader.stamp(), senior, write: this.#context.newWriteId() };
   }
 
-  /** @returns whether the cell has closed. */
+  /** Runs one merge attempt. Returns whether the cell was closed. */
   *#move(leader: Leader, replica: Replica, senior: CellSighting): Flow<boolean> {
     const to = senior.id;
     const from = replica.cell;
@@ -154,7 +163,7 @@ export class Mover {
       const isSent =
         (yield* this.#sendTables(replica, to, sent)) &&
         (yield* this.#sendRuns(replica, to, sent, 'all'));
-      // Results came meanwhile.
+      // More results arrived in the meantime, so send the changed runs again.
       if (isSent && isBehind(replica.state, sent)) continue;
       const upTo = replica.appliedIndex;
       const reply = isSent
@@ -183,7 +192,10 @@ export class Mover {
     return true;
   }
 
-  /** Tables go before runs, so that a pause applies to the runs that follow. @returns whether the other cell has them. */
+  /**
+   * Sends the replicated tables, and returns whether the merge target has them. They go before the
+   * runs, so that a pause applies to the runs that follow.
+   */
   *#sendTables(replica: Replica, to: CellId, sent: Map<RunNumber, LogIndex>): Flow<boolean> {
     const { sharedRevision } = replica.state;
     if ((sent.get(TABLES) ?? 0) === sharedRevision) return true;
@@ -195,7 +207,7 @@ export class Mover {
     return isTaken;
   }
 
-  /** @returns whether the other cell has all of them. */
+  /** Sends the runs that have changed, and returns whether the merge target has all of them. */
   *#sendRuns(
     replica: Replica,
     to: CellId,
@@ -269,7 +281,8 @@ export class Mover {
       if (reply?.type !== 'ok') this.#attempts.failed(what, bytes.length, reply);
       done(reply?.type === 'ok');
     };
-    // An old leader would drop a chunk that is too large for it without an answer.
+    // Check the size locally, because an older leader would silently drop a chunk that is too large
+    // for it.
     const { leader = '' } = this.#hooks.leaderOf(to) ?? {};
     const { ports, level } = this.#context;
     const isKnown = leader !== '' && ports.transport.isConnected(leader);
@@ -293,7 +306,10 @@ function isBehind(
   return false;
 }
 
-/** Up to this entry both have the same: what has not changed since is there already. */
+/**
+ * Returns the last log index that both cells share. The target already has every run that is
+ * unchanged since then.
+ */
 function commonIndex({ cellId, kin }: CellState, { id, former = [] }: CellSighting): LogIndex {
   const there = former.find((one) => one.id === cellId);
   const here = kin.former.find((one) => one.id === id);
@@ -317,7 +333,8 @@ function householdOf({ state, config }: Replica): Household {
   for (const { member, nodeId } of state.sessions.values()) if (member !== '') members.add(nodeId);
   return {
     absent: [...members],
-    // One that waits for others itself has given none of it away.
+    // A cell that is itself waiting for diverged cells has started no exclusive modules, apart from
+    // any that it still holds.
     exclusive: !hasRivals(state) || holdsExclusive(state),
     requests: Array.from(state.requests, ([key, { run: number, at, home }]) => ({
       key,

@@ -1,4 +1,7 @@
-/** Encodes a run as a merge chunk. A large run takes many turns, because one long turn would cost this node its leadership. */
+/**
+ * Encodes a run as a merge chunk. A large run is encoded over many event loop turns, because one
+ * long turn would cost this node its leadership.
+ */
 import { runParcel, senderOf } from '../../core/cell/merge/import.ts';
 import { homesOf } from '../../core/cell/state/lineage.ts';
 import { sectionOf } from '../../core/cell/snapshot/snapshot.ts';
@@ -11,17 +14,17 @@ import type { NodeContext } from '../context.ts';
 import type { Replica } from '../member/replica.ts';
 import { inTurns } from '../turns.ts';
 
-/** A run with more modules is read in slices, while no log entry is applied. */
+/** A run with more modules than this is read in slices, while log application is paused. */
 const MODULES_AT_ONCE_MAX = 1000;
 
 export interface RunChunk {
   readonly key: string;
-  /** The revision of the run that the bytes hold. */
+  /** The revision of the run that was encoded. */
   readonly revision: LogIndex;
   readonly bytes: Uint8Array;
 }
 
-/** @param done is called before this returns if the run is small, and never if the replica stops first. */
+/** @param done Called synchronously if the run is small, and never if the replica stops first. */
 export function encodeRunChunk(
   context: NodeContext,
   replica: Replica,

@@ -1,8 +1,9 @@
 /**
- * Notices that this process did not run for a while. If the machine slept, the monotonic clock stood still, and leases
- * judged by it mean nothing. If the process was stopped, blocked or got no processor, its clock went on: what lives by a
- * deadline has been judged rightly. Only a leader has to know then, since its followers' answers wait unread and would
- * look like silence. A wall clock that is set, by hand or by NTP after the start, is neither: everything goes on.
+ * Detects that this process did not run for a while. There are three cases:
+ * - The machine slept. The monotonic clock stood still, so leases measured by it are invalid.
+ * - The process was stopped, blocked or starved of CPU. The clock kept running, so deadlines hold.
+ *   Only a leader must react, because its followers' unread responses would look like silence.
+ * - The wall clock was set, manually or by NTP. Nothing is interrupted.
  */
 import { mutant } from '../../core/lib/mutants.ts';
 import { span } from '../../core/plan/explain/format.ts';
@@ -11,19 +12,25 @@ import type { NodeContext } from '../context.ts';
 import { LoopLag } from './loop-lag.ts';
 
 const INTERVAL_MS = 100;
-/** Shorter sleep is within the margins of all leases. Clocks that tell sleep may be exact to no more than a second. */
+/**
+ * Shorter sleeps are within the safety margins of all leases. Clocks that measure sleep may be
+ * accurate to only a second.
+ */
 const SLEEP_MS_MIN = 1000;
-/** Less is drift, which time services mend all the time. */
+/** Smaller wall clock changes are drift, which time services correct continuously. */
 const STEP_MS_MIN = 1000;
 
 export interface SuspendHooks {
-  /** The machine slept: what was promised by time is void. */
+  /** Called when the machine has slept, which invalidates all leases. */
   suspended(sleptMs: number): void;
-  /** The wall clock shows something else than a moment ago. */
+  /** Called when the wall clock has been set. */
   clockSet(byMs: number): void;
-  /** Nothing ran for as long as it takes others to elect a new leader. */
+  /**
+   * Called when the event loop was blocked for long enough that another leader may have been
+   * elected.
+   */
   blocked(): void;
-  /** The loop is late again and again, never long enough to count as blocked. */
+  /** Called when the event loop is persistently late, but never by enough to count as blocked. */
   lagging(): void;
 }
 
@@ -52,7 +59,10 @@ export class SuspendWatch {
     );
   }
 
-  /** Also for whoever is about to rely on a lease, since events that waited may come before the timer. */
+  /**
+   * Checks the clocks. Also call this before relying on a lease, because queued events may run
+   * before the timer does.
+   */
   check(): void {
     const { clock } = this.#context.ports;
     const now = clock.now();

@@ -1,4 +1,7 @@
-/** Troubles as beacons tell them: a node speaks of itself, a leader also of nodes on which modules fail. */
+/**
+ * Builds the node conditions for a beacon. Each node reports its own, and the leader also reports
+ * nodes on which modules keep failing.
+ */
 import type { FailingNode } from '../../core/plan/failing-nodes.ts';
 import { counted, listed, span } from '../../core/plan/explain/format.ts';
 import type { ToldTrouble } from '../../protocol/messages.ts';
@@ -6,7 +9,7 @@ import type { NodeContext } from '../context.ts';
 import type { Leader } from '../leader/leader.ts';
 import { TROUBLE_TEXT_LENGTH_MAX } from '../limits.ts';
 
-/** @param leader of this node, while it leads. */
+/** @param leader This node's leader component, if it is the leader. */
 export function toldTroubles(
   { self, troubles }: Pick<NodeContext, 'self' | 'troubles'>,
   leader: Pick<Leader, 'failingNodes' | 'stamp'> | undefined,

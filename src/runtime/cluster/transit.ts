@@ -1,6 +1,7 @@
 /**
- * Decides what happens to a node's log between leaving one cell and receiving the log of the next (PROTOCOL §1, §7): whether
- * the old log is kept, when a node that gets no new log may remove it, and when the node continues from it.
+ * Manages a node's log between leaving one cell and receiving the log of the next: whether the old
+ * log is kept, when a node that gets no new log may remove it, and when the node continues from it.
+ * See docs/internals/raft.md and docs/internals/merges.md.
  */
 import type { CellId, NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
@@ -11,7 +12,10 @@ import type { PreviousLog } from '../storage/previous-log.ts';
 import type { Discovery } from './discovery.ts';
 import { MOVING_LEVEL } from './mover.ts';
 
-/** A node removes its previous log after the new cell's leader has answered it for this long without making it a member. */
+/**
+ * A node removes its previous log once the new cell's leader has been responding for this long
+ * without making it a member.
+ */
 export const PREVIOUS_LOG_KEPT_MS = 60_000;
 
 interface TransitParts {
@@ -24,10 +28,16 @@ export class Transit {
   readonly #parts: () => TransitParts;
   /** The members of the target cell, as its leader last listed them. */
   #members: readonly NodeId[] = [];
-  /** When the current unbroken series of answers without this node among the members began, and its latest answer. */
+  /**
+   * When the current unbroken series of leader replies that omit this node from the members
+   * started. `#answeredAt` is the time of the latest reply.
+   */
   #workerSince = Infinity;
   #answeredAt = -Infinity;
-  /** Whether this process set the log aside itself. After a restart the target cell may have changed beyond recognition. */
+  /**
+   * Whether this process set the log aside itself. After a restart, the target cell's membership
+   * may have changed completely.
+   */
   #isFresh = false;
 
   constructor(context: NodeContext, parts: () => TransitParts) {
@@ -35,7 +45,10 @@ export class Transit {
     this.#parts = parts;
   }
 
-  /** Makes this disk a new member. A log with runs is kept. @param target the cell that has those runs; '' = unknown. */
+  /**
+   * Makes this disk a new member, keeping its log if it has runs.
+   * @param target The cell that has those runs; '' if unknown.
+   */
   leave(target: CellId | '', done: () => void): void {
     const { host } = this.#parts();
     if (host.busy) return;
@@ -77,7 +90,10 @@ export class Transit {
     if (now - this.#workerSince >= PREVIOUS_LOG_KEPT_MS) host.releasePrevious();
   }
 
-  /** Continues from the previous log when the target cell is gone. @param silentMs how long no leader has been heard. */
+  /**
+   * Continues from the previous log if the target cell is gone.
+   * @param silentMs The time since the last contact with a leader.
+   */
   tick(cell: CellId, silentMs: number): void {
     const { host, discovery } = this.#parts();
     const { init, timing } = this.#context;
@@ -85,7 +101,8 @@ export class Transit {
     if (previous === undefined || silentMs <= timing.stalledMs) return;
     if (discovery.leaderOf(cell) !== undefined) return;
     const nodes = this.#targetNodes(previous);
-    // The target may have been succeeded or merged. A merge is the only way to be sure that the other cell has these runs.
+    // The target may have been taken over or merged. A merge is the only way to be sure that the
+    // other cell has these runs.
     const canMerge = discovery.bestCell(cell)?.established === true;
     // Without any node to wait for, nothing would hold back effectful modules.
     if (!canMerge && (init.takeover === 'never' || nodes.length === 0)) return;

@@ -1,33 +1,36 @@
 /**
- * How busy machines were in the last minutes, as each node hears it of all: so it is still known of a machine that is lost, and
- * nobody has to be asked. A ring for each machine, with one sample for each step of time.
+ * Records the recent resource usage of all nodes from their beacons. Every node keeps this history,
+ * so it needs no request and outlives a lost node. Each node has a ring buffer with one sample per
+ * time step.
  */
 import type { NodeId } from '../../core/lib/ids.ts';
 import type { MachineRoom } from '../../protocol/messages.ts';
 import type { NodeHistory } from '../api.ts';
 
 const STEP_MS = 5000;
-/** Ten minutes. */
+/** The number of samples per node, covering ten minutes. */
 const STEPS = 120;
-/** Machines remembered; the one heard longest ago goes first. */
+/** The maximum number of nodes tracked. The least recently seen is dropped first. */
 const MACHINES_MAX = 2000;
 
 interface MachineUse {
   readonly load: number;
   readonly slotsUsed: number;
-  /** Missing where the version of the node does not tell. */
+  /** Absent if the node's version does not report it. */
   readonly room?: MachineRoom | undefined;
 }
 
 const measures = ['load', 'slotsUsed', 'memoryUsed', 'diskFree'] as const;
 
-/** Room for the first moments: it grows with the time that a machine is seen, since there may be thousands. */
+/**
+ * The initial capacity of a ring. Rings grow on demand, because there may be thousands of nodes.
+ */
 const STEPS_FIRST = 4;
 
-/** Samples by step; NaN = none. */
+/** A ring buffer of samples, indexed by time step. NaN marks a missing sample. */
 interface Ring {
   values: number[];
-  /** How many steps fit. */
+  /** The capacity in time steps. */
   size: number;
   first: number;
   last: number;
@@ -36,7 +39,7 @@ interface Ring {
 export class UseHistory {
   readonly #rings = new Map<NodeId, Ring>();
 
-  /** @param now monotonic ms, here and below. */
+  /** @param now Monotonic ms, as in the other methods. */
   note(node: NodeId, now: number, { load, slotsUsed, room }: MachineUse): void {
     const step = Math.floor(now / STEP_MS);
     const ring = this.#rings.get(node) ?? emptyRing(step);
@@ -95,7 +98,7 @@ function emptyValues(steps: number): number[] {
 }
 
 function placeOf(step: number, size: number): [from: number, to: number] {
-  // The clock may begin anywhere.
+  // The step can be negative, because the monotonic clock has an arbitrary origin.
   const from = (((step % size) + size) % size) * measures.length;
   return [from, from + measures.length];
 }

@@ -1,4 +1,4 @@
-/** What happens to the cluster and not to a run, as those who follow it are told. */
+/** Builds the cluster-level events (nodes, leader, voters and queue) that subscribers receive. */
 import type { CellState } from '../../../core/cell/state/state.ts';
 import type { CellEvent } from '../../../core/cell/spec/types.ts';
 import { nodeOfMember, type LogIndex, type NodeId } from '../../../core/lib/ids.ts';
@@ -6,7 +6,7 @@ import type { ClusterEvent } from '../../api.ts';
 import type { Replica } from '../../member/replica.ts';
 import { nodeName } from '../views/views.ts';
 
-/** What the log says besides commands: who leads from here on, and who votes. */
+/** Events derived from log entries without a command: a new leader, or a new set of voters. */
 export type MemberEvent =
   | { readonly type: 'led'; readonly node: NodeId }
   | { readonly type: 'voters'; readonly voters: readonly NodeId[] };
@@ -29,10 +29,13 @@ export function isClusterNews(event: CellEvent | MemberEvent): event is ClusterN
   }
 }
 
-/** An entry without a command: the first one of a leader, or a new set of voters. */
+/**
+ * Returns the events for an entry without a command: a leader's first entry, or a configuration
+ * change.
+ */
 export function memberEvents({ raft }: Replica, index: LogIndex): readonly MemberEvent[] {
   const entry = raft.entry(index);
-  // Of leaders of earlier terms a member that catches up does not know who they were.
+  // A member that is catching up cannot identify the leaders of earlier terms.
   if (entry?.kind === 'noop' && entry.term === raft.term && raft.leader !== '')
     return [{ type: 'led', node: nodeOfMember(raft.leader) }];
   if (entry?.kind === 'config' && entry.config?.outgoing.length === 0)
@@ -40,7 +43,7 @@ export function memberEvents({ raft }: Replica, index: LogIndex): readonly Membe
   return [];
 }
 
-/** @param at ms since 1970. */
+/** @param at The event's time in Unix milliseconds. */
 export function clusterEvent(
   sequence: number,
   at: number,
@@ -82,7 +85,9 @@ export function clusterEvent(
   }
 }
 
-/** What there is now, for those who missed how it came to be. */
+/**
+ * Yields events that describe the current cluster state, for subscribers that missed the history.
+ */
 export function* presentNews({
   sessions,
   drained,

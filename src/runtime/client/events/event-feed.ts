@@ -1,6 +1,7 @@
 /**
- * The history that watchers follow. Sequences are made from the log index (`eventPosition`), so that every node that holds the log gives
- * the same event the same sequence and a watcher may go on at another node.
+ * The event history that watchers subscribe to. Sequence numbers derive from the log index
+ * (`eventPosition`), so every node that stores the log numbers events identically and a watcher can
+ * resume on another node.
  */
 import type { LogIndex, RunNumber } from '../../../core/lib/ids.ts';
 import { Slice } from '../../../core/lib/slice.ts';
@@ -11,32 +12,38 @@ import type { ClusterEvent, RunEvent } from '../../api.ts';
 import { clusterEvent, isClusterNews, presentNews, type MemberEvent } from './cluster-events.ts';
 import { eventsOf, isTold, runEvent, type ToldEvent } from './run-event.ts';
 
-/** Events kept for those who come late or come back. */
+/** The number of events retained for watchers that subscribe late or reconnect. */
 const EVENTS_MAX = 50_000;
-/** Events of one run that wait for whoever follows it; who is further behind is told the present state. */
+/**
+ * The maximum backlog of a topic. Watchers that fall further behind receive the current state
+ * instead.
+ */
 const BEHIND_MAX = 1_000_000;
-/** One entry never causes this many. */
+/** An upper bound on the number of events that one log entry causes. */
 const EVENTS_PER_ENTRY = 2 ** 20;
-/** Events that are told at once. */
+/** The number of events delivered per batch. */
 const BATCH_EVENTS = 256;
-/** Batches that are remembered for others who follow the same. */
+/** The number of batches cached for other watchers of the same topic. */
 const BATCHES_REMEMBERED_MAX = 64;
-/** Events that are kept at once, and steps (`Slice`) for each. */
+/** How many events are ingested at a time. KEPT_STEPS is the cost of each, in `Slice` steps. */
 const READ_EVENTS = 1000;
 const KEPT_STEPS = 5;
-/** Steps (`Slice`) to make an event, with what its readers make of it, and to hand over one that is made. */
+/**
+ * The cost in `Slice` steps of building an event, including the listeners' work. GIVEN_STEPS is the
+ * cost of delivering a built one.
+ */
 const EVENT_STEPS = 100;
 const GIVEN_STEPS = 4;
 
-/** Stands for all runs and the cluster; 0 for all runs alone, whose numbers begin at 1. */
+/** The topic for all runs plus cluster events. Topic 0 is all runs only; run numbers start at 1. */
 export const EVERYTHING = -1;
 
-/** Events as they are told. */
+/** A batch of events as delivered to listeners. */
 type Told = readonly (RunEvent | ClusterEvent)[];
 
 /**
- * @param events the same list for all who follow the same: what is made of it can be kept with it. Empty once: that
- * was all so far.
+ * @param events A batch. All watchers of a topic get the same array, so results derived from it can
+ * be cached. One empty batch signals that the watcher has caught up.
  */
 export type FeedListener = (events: Told) => void;
 
@@ -48,24 +55,26 @@ interface Kept {
 interface Watcher {
   readonly topic: Topic;
   readonly listener: FeedListener;
-  /** Sequence up to which it knows everything. */
+  /** The sequence number up to which the watcher has received all events. */
   last: number;
-  /** Position in the topic of the next event that it is told. */
+  /** The position in the topic of the next event to deliver. */
   position: number;
-  /** The present state, which it is told first, and the next batch of it. */
+  /** A snapshot of the current state to deliver first, and the number of its next batch. */
   present: { readonly of: Presentation; next: number } | undefined;
-  /** It was told all that there was. */
+  /** Whether the watcher has received the empty batch that signals the end of the backlog. */
   caughtUp: boolean;
 }
 
 /**
- * What those who follow one run (or 0, or `EVERYTHING`) are told: its events in order, by position. All of them hear the same batches, which
- * begin at the same positions, so that a batch is made once, however many there are.
+ * The ordered events for the watchers of one run, of all runs (0) or of `EVERYTHING`. All watchers
+ * get batches with the same boundaries, so each batch is built only once.
  */
 class Topic {
   readonly run: RunNumber;
   readonly watchers = new Set<Watcher>();
-  /** Position of the first event in `events`; events that were found later are put before it. */
+  /**
+   * The position of the first element of `events`. It decreases when older events are prepended.
+   */
   first = 0;
   events: Kept[] = [];
   readonly batches = new Map<number, Told>();
@@ -79,11 +88,11 @@ class Topic {
     return this.first + this.events.length;
   }
 
-  /** Nobody needs what all have heard. */
+  /** Drops the events that all watchers have received. */
   trim(): void {
     let lowest = this.end;
     for (const { position } of this.watchers) lowest = Math.min(lowest, position);
-    // Half of them at a time, so that what stays is seldom copied.
+    // Trim only when at least half can go, so that the rest is rarely copied.
     if (2 * (lowest - this.first) < this.events.length) return;
     this.events = this.events.slice(lowest - this.first);
     this.first = lowest;
@@ -91,14 +100,14 @@ class Topic {
 }
 
 export interface FeedInit {
-  /** Calls back in a later turn. */
+  /** Runs the callback in a later event loop turn. */
   readonly later: (callback: () => void) => void;
   readonly stepsPerTurn: number;
 }
 
 export class EventFeed {
   readonly #init: FeedInit | undefined;
-  /** Entries whose events are not kept yet, and the next of them. */
+  /** Log entries whose events have not been ingested yet. `next` is the first remaining event. */
   #unread: {
     readonly index: LogIndex;
     readonly events: readonly (CellEvent | MemberEvent)[];
@@ -106,23 +115,26 @@ export class EventFeed {
     next: number;
   }[] = [];
   #kept: Kept[] = [];
-  /** All that happened after this sequence is kept. */
+  /** All events after this sequence number are retained. */
   #whole = 0;
   #state: CellState | undefined;
   #shift = 0;
-  /** By run, or 0, or `EVERYTHING`. */
+  /** Topics by run number, 0 or `EVERYTHING`. */
   readonly #topics = new Map<RunNumber, Topic>();
-  /** Topics with watchers who have not heard all. */
+  /** Topics with undelivered events. */
   readonly #behind = new Set<Topic>();
   #telling = false;
   #planned = false;
 
-  /** @param init undefined: everybody is told at once, however much it is. */
+  /** @param init If undefined, all events are delivered synchronously, however many there are. */
   constructor(init?: FeedInit) {
     this.#init = init;
   }
 
-  /** An entry may end 100,000 modules at once: it is gone through in slices, too. */
+  /**
+   * Adds the events of a log entry. They are ingested in slices, because one entry can finish
+   * 100,000 modules.
+   */
   push(
     index: LogIndex,
     events: readonly (CellEvent | MemberEvent)[],
@@ -136,7 +148,10 @@ export class EventFeed {
     this.#tell();
   }
 
-  /** Another cell comes in. Who has followed there knows nothing of what happened here before, and is told the present. */
+  /**
+   * Handles the jump in sequence numbers caused by a merge. Watchers that come from the merged cell
+   * lack this cell's history, so they receive the current state.
+   */
   #leap(state: CellState, position: number): void {
     const all = new Slice(Infinity);
     while (this.#unread.length > 0) this.#read(all);
@@ -148,7 +163,7 @@ export class EventFeed {
         if (watcher.last >= reached && watcher.last < this.#whole) this.#present(watcher);
   }
 
-  /** Keeps the next of what happened. */
+  /** Ingests the next batch of unread events. */
   #read(slice: Slice): void {
     const entry = this.#unread[0]!;
     const { index, events, at, next } = entry;
@@ -189,7 +204,10 @@ export class EventFeed {
     for (const watcher of topic.watchers) this.#present(watcher);
   }
 
-  /** The state came as a whole, from the disk or from a leader: single events are known from here on only. */
+  /**
+   * Restarts the history after the state was replaced by a snapshot. Individual events are
+   * available only from this point.
+   */
   reset(state: CellState): void {
     this.#state = state;
     this.#shift = state.kin.eventShift;
@@ -210,9 +228,10 @@ export class EventFeed {
   }
 
   /**
-   * @param run or 0, or `EVERYTHING`.
-   * @param after sequence; undefined = from now on.
-   * @returns ends the subscription.
+   * Subscribes to events.
+   * @param run A run number, 0 or `EVERYTHING`.
+   * @param after The sequence number to resume after; undefined for new events only.
+   * @returns A function that unsubscribes.
    */
   watch(
     run: RunNumber,
@@ -223,14 +242,14 @@ export class EventFeed {
     this.#state = state;
     const all = new Slice(Infinity);
     while (this.#unread.length > 0) this.#read(all);
-    // A run's number is the index of its Submit: nothing about it came before.
+    // A run's number is the log index of its submission, so the run has no earlier events.
     const from =
       after === undefined ? newestSequence(state) : Math.max(after, run * EVENTS_PER_ENTRY - 1, 0);
     const topic = this.#topics.get(run) ?? new Topic(run);
     this.#topics.set(run, topic);
     const watcher: Watcher = {
       topic,
-      // Who follows runs is told of nothing else.
+      // The cast is safe, because run topics contain only run events.
       listener: listener as FeedListener,
       last: from,
       position: topic.end,
@@ -248,7 +267,10 @@ export class EventFeed {
     };
   }
 
-  /** Where the events after a sequence begin; those that are kept and not in the topic come into it. */
+  /**
+   * Returns the position of the first event after `sequence`, backfilling the topic from the
+   * retained history.
+   */
   #positionAfter(topic: Topic, sequence: number): number {
     const known = topic.events[0]?.sequence ?? Infinity;
     if (sequence < known) {
@@ -265,8 +287,9 @@ export class EventFeed {
   }
 
   /**
-   * Some of what it should hear is gone: the present state takes its place. Only the last of these events moves the
-   * watcher on, so that one who loses the connection half-way is told all of it again.
+   * Sends the current state to a watcher whose missed events are no longer retained. Only the last
+   * event advances the sequence number, so a watcher that disconnects partway receives the whole
+   * state again.
    */
   #present(watcher: Watcher): void {
     const { topic } = watcher;
@@ -281,8 +304,8 @@ export class EventFeed {
   }
 
   /**
-   * As much as goes into a turn; the rest in later ones. Each watcher gets a batch in turn, so that nobody waits for
-   * a slow one.
+   * Delivers as many events as fit in this turn, and schedules the rest. Watchers get batches
+   * round-robin, so a slow one does not block the others.
    */
   #tell(): void {
     if (this.#telling || this.#planned) return;
@@ -313,7 +336,7 @@ export class EventFeed {
     });
   }
 
-  /** @returns whether there is more for it. */
+  /** Delivers one batch to a watcher. Returns whether more may be pending. */
   #give(watcher: Watcher, slice: Slice): boolean {
     const { topic, present } = watcher;
     if (present !== undefined) {
@@ -326,7 +349,7 @@ export class EventFeed {
     if (watcher.position < topic.end) {
       const events = this.#batch(topic, watcher.position, slice);
       watcher.position += events.length;
-      // A node that is behind tells nobody again what another node told.
+      // A lagging node must not repeat events that another node already delivered.
       const isNew = events[0]!.sequence > watcher.last;
       const news = isNew ? events : events.filter(({ sequence }) => sequence > watcher.last);
       if (news.length === 0) return true;
@@ -346,7 +369,10 @@ export class EventFeed {
     watcher.listener(events);
   }
 
-  /** Batches end at the same positions for all, wherever they began. */
+  /**
+   * Returns the batch that starts at `position`. Batches end at fixed boundaries, so watchers can
+   * share them.
+   */
   #batch(topic: Topic, position: number, slice: Slice): Told {
     const end = Math.min(topic.end, (Math.floor(position / BATCH_EVENTS) + 1) * BATCH_EVENTS);
     const known = topic.batches.get(position);
@@ -365,7 +391,10 @@ export class EventFeed {
   }
 }
 
-/** What a run, or all of them, look like now, as events; made when they are asked for, and once for all who ask. */
+/**
+ * The current state of one run or all runs, expressed as events. Batches are built on demand and
+ * shared between watchers.
+ */
 class Presentation {
   readonly before: number;
   readonly after: number;
@@ -374,7 +403,7 @@ class Presentation {
   readonly #batches: Told[] = [];
   #next: IteratorResult<Kept['event']>;
 
-  /** @param before sequence of all events but the last, whose sequence is `after`. */
+  /** @param before The sequence number of every event except the last, which has `after`. */
   constructor(state: CellState, run: RunNumber, before: number, after: number) {
     this.#state = state;
     this.before = before;
@@ -383,7 +412,7 @@ class Presentation {
     this.#next = this.#events.next();
   }
 
-  /** Empty after the last one. */
+  /** Returns the given batch, or an empty one past the end. */
   batch(number: number, slice: Slice): Told {
     const known = this.#batches[number];
     if (known !== undefined) return known;
@@ -408,7 +437,10 @@ function* presentEvents(state: CellState, number: RunNumber): Generator<Kept['ev
   for (const run of runs) if (run !== undefined) yield* eventsOf(run);
 }
 
-/** Of a run that another cell has told of, all is told as it is now: most of it happened there. */
+/**
+ * Replaces the events of each imported run with its current state, because most of its history
+ * happened in the other cell.
+ */
 function withAdopted(
   events: readonly (CellEvent | MemberEvent)[],
   { runs }: CellState,
@@ -431,7 +463,7 @@ function told({ sequence, event }: Kept, state: CellState): RunEvent | ClusterEv
   return 'run' in event ? runEvent(sequence, event, state) : { ...event, sequence };
 }
 
-/** Position of the first event after a sequence. */
+/** Returns the index of the first event after `sequence`. */
 function indexAfter(events: readonly Kept[], sequence: number): number {
   let [low, high] = [0, events.length];
   while (low < high) {
@@ -442,7 +474,10 @@ function indexAfter(events: readonly Kept[], sequence: number): number {
   return low;
 }
 
-/** The last sequence that the entries applied so far can have given: all further events come after it. */
+/**
+ * Returns the highest sequence number that the applied entries can have produced. All future events
+ * are higher.
+ */
 export function newestSequence(state: CellState): number {
   return state.appliedIndex === 0 ? 0 : (eventPosition(state) + 1) * EVENTS_PER_ENTRY - 1;
 }

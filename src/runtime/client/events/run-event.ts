@@ -1,4 +1,6 @@
-/** Which events of the cell those are told who follow runs, and what each of them says. */
+/**
+ * Selects the cell events that are visible to watchers of runs, and converts them to `RunEvent`.
+ */
 import { moduleName } from '../../../core/cell/state/accessors.ts';
 import { titleField } from '../../../core/cell/state/item-names.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../../core/cell/state/state.ts';
@@ -29,7 +31,7 @@ export function isTold(event: CellEvent): event is ToldEvent {
   }
 }
 
-/** @param state as it is when the event is told, which may be some entries after it. */
+/** @param state The state at delivery time, which may be several entries after the event. */
 export function runEvent(sequence: number, event: ToldEvent, state: CellState): RunEvent {
   const run = state.runs.get(event.run);
   const common = {
@@ -125,7 +127,7 @@ function saidOfModule(
   };
 }
 
-/** What a run looks like now, as events. */
+/** Yields events that describe the current state of a run. */
 export function* eventsOf(run: RunRecord): Generator<ToldEvent> {
   const base = { runId: run.runId, run: run.number };
   yield { type: 'runSubmitted', ...base, at: run.submittedAt };

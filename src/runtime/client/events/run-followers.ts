@@ -1,6 +1,6 @@
 /**
- * Follows runs wherever they go. The number of a run means something in one cell only: when this node comes to work for another
- * one, the run is looked up again by its id (PROTOCOL §7).
+ * Keeps run subscriptions working across merges. A run's number is valid in one cell only, so the
+ * run is looked up again by its ID when this node changes cells. See docs/internals/merges.md.
  */
 import type { CellId, RunId, RunNumber } from '../../../core/lib/ids.ts';
 import type { RunEvent } from '../../api.ts';
@@ -10,7 +10,7 @@ import type { WatchClient } from './watch.ts';
 
 const LOOK_EVERY_MS = 250;
 
-/** A run, and what it is called in one cell. */
+/** A run, and its number in one cell. */
 export interface RunPlace {
   readonly runId: RunId;
   readonly cell: CellId | '';
@@ -20,17 +20,23 @@ export interface RunPlace {
 export interface RunFollowersParts {
   readonly watches: Pick<WatchClient, 'follow'>;
   cell(): CellId | '';
-  /** @param done gets undefined when the leader does not know the run, or cannot be asked. */
+  /**
+   * Looks up a run's number.
+   * @param done Receives undefined if the leader does not have the run or is unreachable.
+   */
   numberOf(runId: RunId, done: (number: RunNumber | undefined) => void): void;
 }
 
 interface Follower {
   readonly runId: RunId;
   readonly listener: (events: readonly RunEvent[]) => void;
-  /** Sequences rise over all cells that a run comes through. */
+  /**
+   * The last sequence number delivered. Sequence numbers keep increasing when a run moves between
+   * cells.
+   */
   last: number | undefined;
   cell: CellId | '';
-  /** Undefined while the run is looked for. */
+  /** Ends the current subscription; undefined while the run is being looked up. */
   end: (() => void) | undefined;
 }
 
@@ -47,7 +53,7 @@ export class RunFollowers {
     );
   }
 
-  /** @returns ends it. */
+  /** Follows a run. Returns a function that unsubscribes. */
   follow(
     { runId, cell, number }: RunPlace,
     after: number | undefined,
@@ -66,14 +72,14 @@ export class RunFollowers {
   #attach(follower: Follower, cell: CellId | '', number: RunNumber): void {
     follower.cell = cell;
     follower.end = this.#parts.watches.follow(number, follower.last, (events) => {
-      // In another cell the number may be that of another run.
+      // In another cell, the same number may belong to a different run.
       if (this.#parts.cell() !== cell) return;
       follower.last = events.at(-1)?.sequence ?? follower.last;
       follower.listener(events);
     });
   }
 
-  /** @returns whether anybody follows anything. */
+  /** Moves subscriptions to the node's current cell. Returns whether any subscription remains. */
   #look(): boolean {
     const cell = this.#parts.cell();
     for (const follower of this.#followers)
@@ -85,12 +91,14 @@ export class RunFollowers {
     follower.end?.();
     follower.end = undefined;
     follower.cell = cell;
-    // Whoever began at the present has missed what happened there before the run came.
+    // A follower without a position may have missed events in the new cell, so replay from the
+    // start.
     follower.last ??= 0;
     this.#parts.numberOf(follower.runId, (number) => {
       if (!this.#followers.has(follower) || follower.cell !== cell || follower.end !== undefined)
         return;
-      // A node without a log may be there before the runs of its old cell are.
+      // Retry later: a node without a log can join the new cell before its old cell's runs are
+      // imported.
       if (number === undefined || this.#parts.cell() !== cell) follower.cell = '';
       else this.#attach(follower, cell, number);
     });

@@ -1,4 +1,7 @@
-/** Following runs from any node: from its own feed when it holds the log, else from a node that does. */
+/**
+ * Event subscriptions on any node. They are served from the local feed if the node stores the log,
+ * and otherwise by a node that does.
+ */
 import type { CellId, NodeId, RunNumber } from '../../../core/lib/ids.ts';
 import type { CellState } from '../../../core/cell/state/state.ts';
 import type { Json } from '../../../core/cell/spec/types.ts';
@@ -13,28 +16,37 @@ type Told = Parameters<FeedListener>[0];
 
 const RENEW_MS = 5000;
 const EXPIRE_MS = 30_000;
-/** Subscriptions of others that one node serves. */
+/** The maximum number of remote subscriptions that a node serves. */
 const SERVED_MAX = 1000;
 const EVENTS_PER_MESSAGE = 200;
-/** Messages to one subscriber in one turn: to encode one takes as long as much else. */
+/**
+ * The maximum number of messages to one subscriber per event loop turn, because encoding them is
+ * expensive.
+ */
 const MESSAGES_PER_TURN = 4;
-/** Messages that wait for one slow subscriber. Beyond that its subscription ends, and its renewal starts a new one. */
+/**
+ * The maximum number of messages queued for a slow subscriber. Beyond this its subscription ends,
+ * and its next renewal starts a new one.
+ */
 const MESSAGES_WAITING_MAX = 10_000;
 
 interface Served {
   end: () => void;
   renewedAt: number;
-  /** An empty list says that this was all so far. */
+  /** Batches to send. An empty batch signals that the subscriber has caught up. */
   readonly queue: Told[];
-  /** The last message that had to wait for the link. */
+  /** The most recent message that had to wait for the link. */
   transfer: Transfer | undefined;
-  /** Sequence after which it began, the last one sent, and the last one sent before the last renewal. */
+  /**
+   * The sequence number at which the subscription started. `sent` is the last one sent, and
+   * `renewed` is the value of `sent` at the last renewal.
+   */
   readonly began: number;
   sent: number;
   renewed: number;
 }
 
-/** On a node with a log: serves the watches of nodes without one. */
+/** Serves subscriptions from nodes that do not store the log. It runs on nodes that do. */
 export class WatchServer {
   readonly #context: NodeContext;
   readonly #feed: EventFeed;
@@ -72,7 +84,8 @@ export class WatchServer {
     }
     const reached = message.after < 0 ? present.began : message.after;
     if (reached < present.renewed) {
-      // What was sent a whole period ago has not arrived: a connection was lost with it.
+      // Events sent a full renewal period ago have not arrived, so they were lost with a
+      // connection. Resend them.
       this.#end(key);
       this.#serve(from, message.id, key, run, reached, state);
       return;
@@ -118,12 +131,12 @@ export class WatchServer {
     served?.transfer?.cancel();
   }
 
-  /** Nobody is there to be told; whoever comes back asks again. */
+  /** Ends a disconnected peer's subscriptions. The peer subscribes again when it reconnects. */
   peerDown(peer: NodeId): void {
     for (const key of this.#served.keys()) if (key.startsWith(`${peer} `)) this.#end(key);
   }
 
-  /** Sends the first message of the queue, which stays there until the link has taken it, and then the next. */
+  /** Sends the queued messages in order. Each stays in the queue until the link has accepted it. */
   #flush(to: NodeId, id: number, served: Served, key: string, sentInTurn = 0): void {
     const events = served.queue[0];
     if (this.#served.get(key) !== served || events === undefined) return;
@@ -151,7 +164,7 @@ export class WatchServer {
     if (transfer.state === 'sending') served.transfer = transfer;
   }
 
-  /** @returns whether anybody is served still. */
+  /** Ends subscriptions that were not renewed. Returns whether any remain. */
   #expire(): boolean {
     const before = this.#context.now() - EXPIRE_MS;
     for (const [key, served] of this.#served) {
@@ -161,7 +174,10 @@ export class WatchServer {
   }
 }
 
-/** For listeners that want single events. @returns ends it, also in the middle of a list. */
+/**
+ * Adapts a batch subscription to a listener for single events. Returns a function that
+ * unsubscribes, even in the middle of a batch.
+ */
 export function oneByOne(
   follow: (listener: (events: readonly RunEvent[]) => void) => () => void,
   listener: (event: RunEvent) => void,
@@ -178,7 +194,7 @@ export function oneByOne(
 
 export interface WatchClientParts {
   target(): { readonly cell: CellId | ''; readonly node: NodeId | '' };
-  /** The own feed, while it is up to date. */
+  /** Returns the local feed, if it is up to date. */
   local(): { readonly feed: EventFeed; readonly state: CellState } | undefined;
 }
 
@@ -187,7 +203,7 @@ interface Subscription {
   readonly run: RunNumber;
   readonly listener: FeedListener;
   last: number | undefined;
-  /** Feed that it hangs on, when local. */
+  /** Unsubscribes from the local feed, if that is the source. */
   endLocal: (() => void) | undefined;
   source: NodeId | '' | 'local';
   sentAt: number;
@@ -199,7 +215,10 @@ export class WatchClient {
   readonly #subscriptions = new Map<number, Subscription>();
   readonly #renewals: Routine;
   #id: number;
-  /** Told at the end of the turn: a listener must not find the node in the middle of applying an entry. */
+  /**
+   * Batches to deliver at the end of the turn, so that listeners never run while a log entry is
+   * being applied.
+   */
   #due: { readonly subscription: Subscription; readonly events: Told }[] = [];
 
   constructor(context: NodeContext, parts: WatchClientParts) {
@@ -212,7 +231,11 @@ export class WatchClient {
     );
   }
 
-  /** @param run 0 = all. @returns ends it. */
+  /**
+   * Subscribes to single events.
+   * @param run A run number, or 0 for all runs.
+   * @returns A function that unsubscribes.
+   */
   watch(
     run: RunNumber,
     after: number | undefined,
@@ -221,7 +244,10 @@ export class WatchClient {
     return oneByOne((told) => this.follow(run, after, told), listener);
   }
 
-  /** Follows a run in lists of events. An empty list says that this was all so far. */
+  /**
+   * Subscribes to batches of a run's events. An empty batch signals that the listener has caught
+   * up.
+   */
   follow(
     run: RunNumber,
     after: number | undefined,
@@ -230,7 +256,7 @@ export class WatchClient {
     return this.#follow(run, after, listener);
   }
 
-  /** Follows all runs, and what happens to the cluster. */
+  /** Subscribes to the events of all runs and of the cluster. */
   followAll(
     after: number | undefined,
     listener: (events: readonly (RunEvent | ClusterEvent)[]) => void,
@@ -266,7 +292,7 @@ export class WatchClient {
     if (local !== undefined && local.state.cellId !== '') {
       if (subscription.source === 'local') return;
       subscription.source = 'local';
-      // From now on means from the first moment on, also when another node takes over.
+      // Fix the starting point now, so that no events are skipped if the source changes later.
       subscription.last ??= newestSequence(local.state);
       subscription.endLocal = local.feed.watch(
         subscription.run,
@@ -298,14 +324,20 @@ export class WatchClient {
     });
   }
 
-  /** A new id for a new source, so that what the old one still sends is told apart. */
+  /**
+   * Assigns a new ID when the source changes, so that late messages from the old source are
+   * ignored.
+   */
   #renumber(subscription: Subscription): void {
     this.#subscriptions.delete(subscription.id);
     subscription.id = ++this.#id;
     this.#subscriptions.set(subscription.id, subscription);
   }
 
-  /** The list is given on as it is, if all of it is new: what is made of it is kept with it. */
+  /**
+   * Queues a batch for delivery. If all its events are new, the same array is passed on, because
+   * listeners cache results by its identity.
+   */
   #give(subscription: Subscription, events: Told): void {
     const last = subscription.last ?? 0;
     const isNew = events[0] === undefined || events[0].sequence >= last;
@@ -323,13 +355,13 @@ export class WatchClient {
       if (this.#subscriptions.get(subscription.id) === subscription) subscription.listener(events);
   }
 
-  /** What was on its way is lost: ask again, from the last event that came. */
+  /** Events in transit from the peer are lost, so resubscribe from the last event received. */
   peerDown(peer: NodeId): void {
     for (const subscription of this.#subscriptions.values())
       if (subscription.source === peer) subscription.source = '';
   }
 
-  /** @returns whether anybody follows anything. */
+  /** Renews or reattaches all subscriptions. Returns whether any remain. */
   #renew(): boolean {
     for (const subscription of Array.from(this.#subscriptions.values())) this.#attach(subscription);
     return this.#subscriptions.size > 0;

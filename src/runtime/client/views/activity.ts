@@ -1,4 +1,7 @@
-/** What ran where in the last minutes, of all runs: long executions one by one, short ones as how busy they kept their node. */
+/**
+ * Builds the recent activity of all nodes. Long executions are listed individually, and short ones
+ * are aggregated into busy time.
+ */
 import { moduleName } from '../../../core/cell/state/accessors.ts';
 import { executionsOf, type ExecutionTimes } from '../../../core/cell/state/execution-history.ts';
 import type { CellState, ModuleRecord } from '../../../core/cell/state/state.ts';
@@ -8,14 +11,14 @@ import type { Activity } from '../../api.ts';
 import { nodeName } from './views.ts';
 
 export const ACTIVITY_MS = 600_000;
-/** What takes less is not told by itself: it would be thinner than a line. */
+/** Shorter executions are aggregated, because their bars would be too thin to see. */
 const STEP_MS = 2000;
-/** Executions that are told by themselves; what is over counts as short. */
+/** The maximum number of executions listed individually. The rest are aggregated. */
 const BARS_MAX = 5000;
-/** Steps (`Slice`) for a module. */
+/** The cost of one module, in `Slice` steps. */
 const MODULE_STEPS = 5;
 
-/** Since when each node led, oldest first. */
+/** When each node became leader, oldest first. */
 export type Leaders = readonly { readonly node: NodeId; readonly at: number }[];
 
 export function* activity(

@@ -1,4 +1,7 @@
-/** What the modules of a run ask of the nodes that execute them. Thousands of modules ask for a handful of things. */
+/**
+ * Deduplicates the placement requirements of a run's modules. Thousands of modules share a handful
+ * of requirements.
+ */
 import { specOf } from '../../../core/cell/state/accessors.ts';
 import { MILLI } from '../../../core/cell/spec/matching.ts';
 import { sessionFits } from '../../../core/cell/state/node-capacity.ts';
@@ -14,13 +17,16 @@ export class Demands {
   readonly #nodeOf: (node: NodeId) => number;
   readonly #positions = new Map<string, number>();
 
-  /** @param nodeOf its position in the table. */
+  /** @param nodeOf Returns a node's index in the run table. */
   constructor(state: CellState, nodeOf: (node: NodeId) => number) {
     this.#state = state;
     this.#nodeOf = nodeOf;
   }
 
-  /** @returns its position in the list; -1 when any node will do, one slot is enough, and nothing outside is touched. */
+  /**
+   * Returns the index of the module's requirements in `list`; -1 if it can run on any node, needs
+   * one slot and is not effectful.
+   */
   of(module: ModuleRecord): number {
     const { requirement } = module;
     const { effectful } = specOf(module);

@@ -1,4 +1,4 @@
-/** When each execution of a module was under way. */
+/** Builds the timeline of a module's executions. */
 import { moduleName } from '../../../core/cell/state/accessors.ts';
 import {
   executionsOf,
@@ -11,7 +11,10 @@ import type { NodeOutlook } from '../../../core/plan/explain/nodes.ts';
 import type { ExecutionView, ModuleExecutions } from '../../api.ts';
 import { nodeName } from './views.ts';
 
-/** How far an execution is that goes on: whoever leads hears it from its node, the log only when it has ended. */
+/**
+ * Returns when a running execution received its inputs and started. The leader gets this from the
+ * node; the log records it only when the execution ends.
+ */
 export type BegunOf = (
   module: ModuleRecord,
   fence: Fence,
@@ -19,7 +22,10 @@ export type BegunOf = (
 
 const notKnown = { filesAt: 0, beganAt: 0 };
 
-/** @param now ms since 1970. @param outlook undefined for whoever does not lead. */
+/**
+ * @param now The current time in Unix milliseconds.
+ * @param outlook Undefined if this node is not the leader.
+ */
 export function begunOf(now: number, outlook: readonly NodeOutlook[] | undefined): BegunOf {
   const sessions = new Map(outlook?.map((known) => [known.session, known]));
   return ({ session, startedAt, hedge }, fence) => {
@@ -69,7 +75,10 @@ function executionView(
   };
 }
 
-/** Of one that was lost nobody said how long it took to begin. */
+/**
+ * Returns when a finished execution received its inputs and started. A lost execution never
+ * reported this.
+ */
 function begunBefore({
   end,
   claimedAt,

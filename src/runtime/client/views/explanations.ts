@@ -1,4 +1,7 @@
-/** Explanations as people and programs see them: with the run, with nodes that the leader does not know, without a leader. */
+/**
+ * Builds the explanations that the API returns, adding the run, nodes without a session, and the
+ * absence of a leader.
+ */
 import { moduleName } from '../../../core/cell/state/accessors.ts';
 import { titleField } from '../../../core/cell/state/item-names.ts';
 import {
@@ -60,7 +63,10 @@ export function* runExplanation(
   return { runId, shortId, phase, summary, groups: yield* explainer.run(run, slice) };
 }
 
-/** What gossip tells of nodes: what troubles them, and those that have no session with the leader. */
+/**
+ * Adds information from gossip to an explanation: node conditions, and nodes that have no session
+ * with the leader.
+ */
 export function withGossip<
   E extends { readonly nodes: readonly NodeAnswer[]; readonly reasons: readonly Reason[] },
 >(explained: E, members: readonly NodeView[]): E {
@@ -92,7 +98,7 @@ export function withGossip<
 
 const leaderless: Reason = { code: 'no-leader', text: 'no leader answers, so nothing is claimed' };
 
-/** As this node last knew it, when nobody leads. */
+/** Marks an explanation as based on this node's last known state, because there is no leader. */
 export function withoutLeader<
   E extends { readonly summary: string; readonly reasons: readonly Reason[] },
 >(explained: E): E {

@@ -1,4 +1,4 @@
-/** The merges that concern this node's cell, as the leaders of both sides report them. */
+/** Lists the merges that involve this node's cell, as reported by the leaders of both sides. */
 import type { NodeId } from '../../../core/lib/ids.ts';
 import type { MergeReport } from '../../../protocol/messages.ts';
 import type { MergeView } from '../../api.ts';

@@ -1,4 +1,7 @@
-/** The table of nodes: beacons for all, sessions where this node knows them, itself always. */
+/**
+ * Builds the list of nodes from beacons and, if available, from sessions. This node is always
+ * included.
+ */
 import type { MemberId, NodeId } from '../../../core/lib/ids.ts';
 import type { Trouble } from '../../../core/lib/trouble.ts';
 import { nodeOfMember } from '../../../core/lib/ids.ts';
@@ -62,7 +65,7 @@ function selfView(runtime: NodeRuntime, told: Told): NodeView {
   };
 }
 
-/** What the leader says of each node, itself included. */
+/** The conditions that the leader reports for each node, including itself. */
 type Told = ReadonlyMap<NodeId, readonly ToldTrouble[]>;
 
 function toldByLeader(runtime: NodeRuntime): Told {
@@ -75,7 +78,10 @@ function toldByLeader(runtime: NodeRuntime): Told {
   return Map.groupBy(all, ({ node }) => node);
 }
 
-/** @param own what the node says itself. */
+/**
+ * Returns a node's conditions.
+ * @param own The conditions from the node's own beacon.
+ */
 function troublesOf(
   runtime: NodeRuntime,
   told: Told,
@@ -88,7 +94,7 @@ function troublesOf(
   );
 }
 
-/** Most nodes have none, and then nothing is said of it. */
+/** Omits the `troubles` field if there are none, which is the usual case. */
 function troubled(troubles: readonly Trouble[]): Pick<NodeView, 'troubles'> {
   return troubles.length === 0 ? {} : { troubles };
 }

@@ -1,4 +1,7 @@
-/** What a node knows beside the log when it is asked about modules: whoever leads knows the sessions and the plan. */
+/**
+ * Collects what a node knows beyond the log for answering queries. The leader also has live session
+ * data and the plan.
+ */
 import type { NodeOutlook } from '../../../core/plan/explain/nodes.ts';
 import type { Progress } from '../../../ports/executor.ts';
 import type { NodeContext } from '../../context.ts';
@@ -9,10 +12,15 @@ import type { Leaders } from './activity.ts';
 import type { QueryContext } from '../queries.ts';
 import type { Replica } from '../../member/replica.ts';
 
-/** Progress of a module that has ended and waits for copies of what it left. */
+/**
+ * The progress shown for a module that has ended and is waiting for its artifacts to be replicated.
+ */
 const COPIED: Progress = { fraction: 1, message: 'its files are being copied' };
 
-/** Times are those of the log, as all stamps in the answers are: the clock of this machine may be wrong. */
+/**
+ * Builds the context for a query. Like all timestamps in responses, its times are log time, because
+ * this node's clock may be wrong.
+ */
 export function queryContext(
   context: NodeContext,
   replica: Replica | undefined,
@@ -41,7 +49,7 @@ export function queryContext(
   };
 }
 
-/** @param now monotonic ms. */
+/** @param now Monotonic ms. */
 function outlookOf(sessions: LeaderSessions, now: number): NodeOutlook[] {
   return Array.from(
     sessions.all(),

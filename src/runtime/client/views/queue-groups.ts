@@ -1,4 +1,4 @@
-/** Who waits for what in the whole cluster: ready modules of all runs, together where the same keeps them. */
+/** Groups the ready modules of all runs by the reason they are waiting. */
 import { countOf, isRunFinal, type CellState } from '../../../core/cell/state/state.ts';
 import type { Slice } from '../../../core/lib/slice.ts';
 import type { Explainer, Reason } from '../../../core/plan/explain/explain.ts';
@@ -18,7 +18,7 @@ function isStuck(reasons: readonly Reason[]): boolean {
   return reasons.some(({ code }) => code === 'unfit' || code === 'no-nodes');
 }
 
-/** Oldest runs first, since those have waited longest. */
+/** Explains the queue, starting with the oldest runs because they have waited longest. */
 export function* queueExplanation(
   state: CellState,
   explainer: Explainer,

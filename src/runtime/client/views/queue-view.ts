@@ -1,4 +1,7 @@
-/** The queue as a whole: what is paused, what waits, who holds which limits. Plain data, made on demand. */
+/**
+ * Builds the queue summary on demand: what is paused, what is waiting, and which modules hold which
+ * limits.
+ */
 import { hasOwnPriorities, priorityOf } from '../../../core/plan/explain/ahead.ts';
 import { groupReason, holderText } from '../../../core/plan/explain/reasons.ts';
 import { moduleName, specOf } from '../../../core/cell/state/accessors.ts';
@@ -23,7 +26,7 @@ import {
 } from '../../limits.ts';
 import { nodeName } from './views.ts';
 
-/** @param now wall ms. */
+/** @param now The current wall time in milliseconds. */
 export function queueView(state: CellState, now: number): QueueView {
   const runs = [...state.runs.values()].filter((run) => !isRunFinal(run.phase));
   const total = (phase: 'waiting' | 'ready' | 'claimed'): number =>
@@ -80,7 +83,10 @@ function priorities(runs: readonly RunRecord[]): PriorityView[] {
   return [...rows.values()].sort((a, b) => b.priority - a.priority);
 }
 
-/** A run that came later cannot have an older one, so most are not looked at. */
+/**
+ * Finds the module that has been ready longest. Runs submitted after the best candidate became
+ * ready are skipped.
+ */
 function oldestReady(runs: readonly RunRecord[]): QueueView['oldest'] {
   let oldest: { readonly module: ModuleRecord; readonly since: number } | undefined;
   for (const run of runs) {
@@ -103,7 +109,10 @@ function oldestReady(runs: readonly RunRecord[]): QueueView['oldest'] {
   };
 }
 
-/** Since its run came, or its last need was done, or its retry was due. */
+/**
+ * Returns when a module became ready: the latest of its run's submission, its last dependency
+ * finishing and its retry time.
+ */
 function readySince(module: ModuleRecord): number {
   const { run, notBefore } = module;
   return specOf(module).needs.reduce(
@@ -133,7 +142,7 @@ function limits(state: CellState, now: number): Pick<QueueView, 'limits' | 'limi
 
 function limitView(state: CellState, key: string, now: number): LimitView {
   const seats = holdersOf(state, key);
-  // Modules may disagree; the widest of those that hold it now says most.
+  // The holders may declare different limits, so show the largest.
   const max = seats.reduce((widest, { run, module }) => {
     const record = moduleAt(state, run, module);
     return Math.max(

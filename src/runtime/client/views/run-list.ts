@@ -1,4 +1,7 @@
-/** Lists of runs: those that are looked for, a page at a time or by pipeline. Counted without a view of each. */
+/**
+ * Filters runs and returns them one page at a time or grouped by pipeline. Counting does not build
+ * a view for each run.
+ */
 import type { RunId } from '../../../core/lib/ids.ts';
 import type { RunPhase } from '../../../core/cell/spec/types.ts';
 import { SkeinError } from '../../../errors.ts';
@@ -6,7 +9,7 @@ import type { RunGroup, RunList, RunListOptions, RunSummary } from '../../api.ts
 import { RUNS_OF_GROUP_MAX } from '../../limits.ts';
 import { statusOfRun } from './views.ts';
 
-/** What records and views of runs have in common. */
+/** The fields shared by run records and run views. */
 interface Listed {
   readonly runId: RunId;
   readonly shortId: string;
@@ -21,7 +24,7 @@ interface Reader<R> {
   readonly summaryOf: (run: R) => RunSummary;
 }
 
-/** @param runs newest first. */
+/** @param runs All runs, newest first. */
 export function listOfRuns<R extends Listed>(
   runs: Iterable<R>,
   { nameOf, summaryOf }: Reader<R>,
@@ -62,7 +65,7 @@ export function listOfRuns<R extends Listed>(
   };
 }
 
-/** Of runs that another node gave. */
+/** Like `listOfRuns`, for summaries received from another node. */
 export function listOfViews(runs: Iterable<RunSummary>, options: RunListOptions): RunList {
   const found = listOfRuns(runs, { nameOf: ({ name }) => name, summaryOf: (run) => run }, options);
   if (found instanceof SkeinError) throw found;
@@ -81,7 +84,7 @@ function filterOf({
     (wanted === '' || own.toLowerCase().includes(wanted) || run.runId.startsWith(wanted));
 }
 
-/** Without a regular expression, which a long pattern could keep busy. */
+/** Matches a `*` pattern without a regular expression, which could backtrack for a long time. */
 function fitsPattern(text: string, pattern: string): boolean {
   const [first = '', ...parts] = pattern.split('*');
   const last = parts.pop();

@@ -1,4 +1,7 @@
-/** All modules of a run as columns: what a page draws of ten thousand of them, in a tenth of the size of their views. */
+/**
+ * Builds the columnar view of a run's modules. The web UI uses it to draw ten thousand modules at a
+ * tenth of the size of their full views.
+ */
 import { moduleName, specOf } from '../../../core/cell/state/accessors.ts';
 import { isExcused, termsOf } from '../../../core/cell/state/conditions.ts';
 import {
@@ -16,17 +19,20 @@ import { newestSequence } from '../events/event-feed.ts';
 import { copyOfRun, nodeName, runSummary, shownPhase } from './views.ts';
 import { shownError, shownNote } from '../../../core/cell/spec/sentences.ts';
 
-/** The first failures are told with the end of what they printed; all others can be asked for. */
+/** The number of failures included with their log tails. The rest can be requested individually. */
 const FAILURES_SHOWN_MAX = 50;
 
 type Columns<Table extends { readonly [name: string]: readonly unknown[] | undefined }> = {
   [name in keyof Table]-?: NonNullable<Table[name]>[number][];
 };
 
-/** Steps (`Slice`) for a row. */
+/** The cost of one row, in `Slice` steps. */
 const ROW_STEPS = 10;
 
-/** The run as it is when this begins, also where it goes on between two pieces. */
+/**
+ * Builds the table from the run's state at the time of the call, even if the run changes between
+ * slices.
+ */
 export function* runTable(
   state: CellState,
   run: RunRecord,
@@ -121,11 +127,11 @@ export function* runTable(
   };
 }
 
-/** Told apart from the columns, since few runs have any. */
+/** Collects the display names of items. They are not a column, because few runs have any. */
 class ItemNames {
   readonly #byModule = new Map<number, string[]>();
 
-  /** Items stand in a row, in the order of their list. */
+  /** Adds the next item. A module's items are consecutive and in list order. */
   add(item: ModuleRecord): void {
     const names = this.#byModule.get(item.template);
     if (names === undefined) this.#byModule.set(item.template, [itemName(item)]);
@@ -140,7 +146,7 @@ class ItemNames {
   }
 }
 
-/** Few modules have any. */
+/** Collects the columns for earlier executions, which few modules have. */
 class PastColumns {
   readonly columns: Columns<NonNullable<RunTable['past']>> = {
     module: [],

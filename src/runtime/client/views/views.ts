@@ -1,4 +1,4 @@
-/** What people and programs see of the state: plain data, made on demand. */
+/** Builds the API's views of runs and modules from the state, on demand. */
 import type { NodeId } from '../../../core/lib/ids.ts';
 import { moduleName, runsNewestFirst, specOf } from '../../../core/cell/state/accessors.ts';
 import { isExcused, termsOf } from '../../../core/cell/state/conditions.ts';
@@ -64,14 +64,17 @@ export function statusOfModule(phase: ModulePhaseShown): Status {
   }
 }
 
-/** A claim is assigned as soon as it is committed, so people see it as running. */
+/**
+ * Maps an internal phase to the one shown to users. A claim is sent to its node as soon as it
+ * commits, so it is shown as running.
+ */
 export function shownPhase(phase: ModulePhase, record?: ModuleRecord): ModulePhaseShown {
   if (phase === 'succeeded' && record !== undefined && record.reusedFrom !== 0) return 'cached';
   return phase === 'claimed' || phase === 'expanded' ? 'running' : phase;
 }
 
 export function runSummary(state: CellState, run: RunRecord): RunSummary {
-  // One with `foreach` is not counted beside its items.
+  // A `foreach` module is not counted in addition to its items.
   const count = (phase: ModulePhase): number => countOf(run, phase) - hiddenIn(run, phase);
   return {
     runId: run.runId,
@@ -108,7 +111,7 @@ function concurrencyOf(state: CellState, run: RunRecord): Pick<RunSummary, 'conc
   return { concurrency: { group: concurrency.group, waitsFor } };
 }
 
-/** Why it did not succeed, or will not (one that cleans up has not ended), or for whom it waits. */
+/** Returns why the run did not succeed, why it is cleaning up, or which run it is waiting for. */
 function reasonOf(state: CellState, run: RunRecord): string {
   const ending = run.flow?.ending ?? null;
   if (ending !== null) return `${shownReason(ending.reason)}, and cleans up`;
@@ -119,13 +122,17 @@ export function nodeName(state: CellState, node: NodeId | ''): string {
   return node === '' ? '' : (state.nodeNames.get(node) ?? node.slice(-8));
 }
 
-/** Steps (`Slice`) for the view of a module, and what explaining one that waits costs more. */
+/**
+ * The cost of a module's view, in `Slice` steps. EXPLAINED_STEPS is the extra cost for an
+ * unfinished module.
+ */
 const VIEW_STEPS = 50;
 const EXPLAINED_STEPS = 100;
 
 /**
- * The run as it is when this begins, also where it goes on between two pieces.
- * @param explain why a module that is not final is where it is, in words.
+ * Builds the view from the run's state at the time of the call, even if the run changes between
+ * slices.
+ * @param explain Describes why an unfinished module is in its current phase.
  */
 export function* runViewInSlices(
   state: CellState,
@@ -137,7 +144,7 @@ export function* runViewInSlices(
   const moduleList: ModuleView[] = [];
   const { length } = run.modules;
   let seen = run;
-  // Whoever explains knows modules by their records, not by copies of them.
+  // The explainer identifies modules by their live records, so do not pass it a copy.
   const explainUnmoved = (module: ModuleRecord): string => {
     const current = run.modules[module.index]!;
     return current.phase === module.phase ? explain(current) : '';
@@ -152,7 +159,10 @@ export function* runViewInSlices(
   return { ...summary, policy: runPolicy(seen.spec), params: seen.spec.params, moduleList };
 }
 
-/** Changes of the run do not reach it. What records refer to is replaced, never changed, but for the lists copied here. */
+/**
+ * Returns a snapshot of a run that later changes do not affect. A shallow copy is enough, because
+ * other referenced objects are replaced instead of mutated.
+ */
 export function copyOfRun(run: RunRecord): RunRecord {
   const modules: ModuleRecord[] = [];
   const copy: RunRecord = { ...run, modules, expansions: new Map(run.expansions) };
@@ -190,7 +200,7 @@ export function moduleView(
     nodeId: module.nodeId,
     attempt: module.attempt,
     losses: module.losses,
-    // Of the execution that counts, which need not be the last one that was claimed.
+    // Use the fence of the accepted execution, which is not always the last one claimed.
     fence: module.acceptedFence !== 0 ? module.acceptedFence : module.fence,
     startedAt: module.startedAt,
     durationMs: outcome?.durationMs ?? 0,
@@ -227,7 +237,7 @@ function hedgeView(state: CellState, { hedge }: ModuleRecord): ModuleView['copy'
   return { node: nodeName(state, nodeId), nodeId, fence, startedAt };
 }
 
-/** Longest first. */
+/** Lists the modules running on a node, longest-running first. */
 export function nodeWork(state: CellState, node: string): NodeWork {
   const session = state.sessions.get(state.sessionOfNode.get(node as NodeId) ?? 0);
   const claims = Array.from(session?.claims ?? [], ([fence, module]) => ({
@@ -254,7 +264,7 @@ export function nodeWork(state: CellState, node: string): NodeWork {
   };
 }
 
-/** Newest first. */
+/** Lists runs, newest first. */
 export function listRuns(
   state: CellState,
   options: { readonly limit: number; readonly phase?: RunPhase },
