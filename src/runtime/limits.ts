@@ -1,24 +1,35 @@
-/** Bounds of what views list. */
+/** Limits on the size of views and node reports. */
 
-/** Keys of limits in the view of the queue; the others are counted. */
+/** The maximum number of limit keys listed in the queue view. The rest are only counted. */
 export const LIMITS_SHOWN_MAX = 100;
-/** Holders of one of them; the others are counted. */
+/** The maximum number of holders listed per limit. The rest are only counted. */
 export const LIMIT_HOLDERS_SHOWN_MAX = 20;
-/** Paused runs in the view of the queue, and those that wait for others; all are counted. */
+/**
+ * The maximum number of paused runs, and of waiting runs, listed in the queue view. The rest are
+ * only counted.
+ */
 export const RUNS_IN_QUEUE_SHOWN_MAX = 100;
-/** Modules listed of one node; the others are counted. */
+/** The maximum number of modules listed for one node. The rest are only counted. */
 export const NODE_MODULES_SHOWN_MAX = 1000;
-/** Runs whose ready modules are explained together, the oldest ones; the others are counted. */
+/**
+ * The maximum number of runs, oldest first, that a queue explanation covers. The rest are only
+ * counted.
+ */
 export const RUNS_EXPLAINED_MAX = 100;
-/** Reasons why modules of all runs do not run, those with most modules. */
+/**
+ * The maximum number of reasons in a queue explanation. Those that affect the most modules are
+ * shown.
+ */
 export const REASONS_SHOWN_MAX = 100;
-/** Runs named of those whose modules wait for the same; the others are counted. */
+/**
+ * The maximum number of runs listed per reason in a queue explanation. The rest are only counted.
+ */
 export const RUNS_OF_REASON_MAX = 20;
-/** Runs listed of each pipeline, where they are listed by pipeline. */
+/** The maximum number of runs listed per pipeline when runs are grouped by pipeline. */
 export const RUNS_OF_GROUP_MAX = 20;
-/** Names in the message about a module that does not exist. */
+/** The maximum number of names listed in a message, such as the error for an unknown module. */
 export const NAMES_LISTED_MAX = 10;
-/** Programs that a node tells of, those first that runs require. */
+/** The maximum number of tools that a node advertises. Tools that runs require come first. */
 export const TOOLS_KEPT_MAX = 256;
-/** Characters of what is said about one trouble of a node. */
+/** The maximum length of a node condition's text, in characters. */
 export const TROUBLE_TEXT_LENGTH_MAX = 300;

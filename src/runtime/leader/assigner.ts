@@ -1,6 +1,6 @@
 /**
- * Sends committed claims to their nodes: first what a node must know of the run, then all claims of
- * this turn in one message.
+ * Sends committed claims to their nodes: first the run's specification if the node lacks it, then
+ * all claims from this turn in one message.
  */
 import type { CellId, Fence, NodeId, RunNumber } from '../../core/lib/ids.ts';
 import { checkpointFor } from '../../core/cell/rules/checkpoints.ts';
@@ -39,23 +39,25 @@ import type { NodeContext } from '../context.ts';
 import { SLICE_BYTES, sliceCount, sliceOf, slowLinkMs } from '../paced-sender.ts';
 import type { SoftSession } from './leader-sessions.ts';
 
-/** What the transport may still hold of a specification whose last slice is queued. */
+/**
+ * An upper bound on the bytes of a specification that may still be in the transport after its last
+ * slice was queued.
+ */
 const SPEC_IN_FLIGHT_BYTES_MAX = 768 * 1024;
 /**
- * Bounds of one message: how many claims, and how many bytes of inputs unless a single claim has
- * more.
+ * The limits of one message: the number of claims, and the bytes of their inputs. A single claim
+ * may exceed the byte limit.
  */
 const ITEMS_PER_MESSAGE_MAX = 256;
 const INPUT_BYTES_PER_MESSAGE = 512 * 1024;
 /**
- * Most bytes of the inputs of one claim, as JSON text in UTF-8: the whole claim must fit into one
- * message.
+ * The maximum size of one claim's inputs as UTF-8 JSON. The whole claim must fit in one message.
  */
 const INPUT_BYTES_MAX = 3 * 1024 * 1024;
 
 /**
- * What the reference to the files of one output takes in a message: a blob's name, a name of its
- * own, numbers.
+ * The estimated message size of the reference to one output's files: a CID, a name and some
+ * numbers.
  */
 const REF_BYTES = 300;
 
@@ -68,8 +70,8 @@ export interface AssignerInit {
   readonly context: NodeContext;
   readonly cell: CellId;
   /**
-   * Told of a claim that is too large for any message. No node can get it, so the module has to
-   * fail.
+   * Called for a claim that is too large for any message. No node can receive it, so the module
+   * must fail.
    */
   refused(item: AssignItem, reason: string): void;
 }
@@ -80,8 +82,8 @@ export class Assigner {
   readonly #init: AssignerInit;
   readonly #queues = new Map<SoftSession, Assignment[]>();
   /**
-   * The specification that was sent last, as versions of a level know it: all workers of a run get
-   * it at about the same time, so it is encoded once.
+   * The most recently sent specification, encoded for one protocol level. All workers of a run
+   * receive it at about the same time, so it is encoded only once.
    */
   #encoded:
     | { readonly spec: RunSpec; readonly level: number; readonly bytes: Uint8Array }
@@ -148,7 +150,10 @@ export class Assigner {
     else queue.push({ item, inputBytes });
   }
 
-  /** A worker lacks this specification. It is sent again with the next claim, unless it may still be arriving. */
+  /**
+   * Handles a worker's report that it lacks a specification. It is resent with the next claim,
+   * unless it may still be in transit.
+   */
   specMissed(session: SoftSession, run: RunNumber): void {
     const transfer = session.specs.get(run);
     if (transfer === undefined || transfer.state === 'sending') return;
@@ -178,7 +183,7 @@ export class Assigner {
       }),
     });
     session.specs.set(run, transfer);
-    // If it is lost, the next keepalive finds the claim unassigned.
+    // If the transfer was lost, the next keepalive reveals that the claim is unassigned.
     return transfer.state !== 'lost';
   }
 
@@ -212,7 +217,8 @@ export class Assigner {
     this.#context.paced.send(session.node, {
       parts: 1,
       message: () => {
-        // A `stop` does not wait for the link, so a claim that has ended meanwhile must not follow it.
+        // A `stop` message bypasses the queue, so drop claims that have ended in the meantime, or
+        // they would arrive after it.
         const claims = state.sessions.get(session.id)?.claims;
         const isEarly = mutant(this.#context.init, 'assign-before-commit') === true;
         const items = all.filter(({ fence }) => isEarly || claims?.has(fence));
@@ -227,8 +233,8 @@ export class Assigner {
 }
 
 /**
- * Files that this module takes. The modules that it needs have succeeded, so their outputs are
- * recorded; files that came with the run were checked with it.
+ * Returns the module's input files. Its dependencies have succeeded, so their outputs are recorded;
+ * submitted files were validated with the run.
  */
 function inputsOf(module: ModuleRecord, lost: ReadonlySet<ModuleRecord>): FilesRef[][] {
   const { run } = module;
@@ -241,14 +247,17 @@ function inputsOf(module: ModuleRecord, lost: ReadonlySet<ModuleRecord>): FilesR
   });
 }
 
-/** Those whose files nobody has who is there, and that are not made again: it is executed without. */
+/**
+ * Returns the dependencies whose files are unreachable and will not be rebuilt. The module runs
+ * without those files.
+ */
 function lostSources(state: CellState, module: ModuleRecord): ReadonlySet<ModuleRecord> {
   return module.run.flow === null
     ? new Set()
     : new Set([...absentSources(state, module)].filter(isNotMadeAgain));
 }
 
-/** With what is lost of its files among its failures, though it may have succeeded. */
+/** Returns how a dependency ended, listing its lost files as failures even if it succeeded. */
 function endWithout(run: RunRecord, need: number, lost: ReadonlySet<ModuleRecord>): NeedEnd {
   const end = needEnd(run, need);
   const texts = producersOf(run, need)
@@ -269,15 +278,16 @@ function holdersOf(state: CellState, module: ModuleRecord): (readonly NodeId[])[
           );
     return [...new Set(all)].slice(0, HOLDERS_MAX);
   });
-  // An item takes one file out of what may be 10,000 modules, so it is told who has that very file.
+  // An item uses one file from what may be 10,000 modules, so add the holders of that specific
+  // file.
   return module.item === -1
     ? holders
     : [...holders, presentHolders(state, { holders: listedFile(module)?.holders ?? [] })];
 }
 
 /**
- * Size of output values. The list that many items gave is handed to many modules, and is measured
- * once.
+ * Caches the size of output values. The combined values of many items are passed to many modules,
+ * and are measured only once.
  */
 const sizes = new WeakMap<Outcome['values'], number>();
 

@@ -1,6 +1,6 @@
 /**
- * The leader's hand on the configuration: gathers what is known of the members and lets the pure rules
- * (src/core/raft/autopilot.ts) decide the next step.
+ * Manages the Raft configuration on the leader. It collects the state of the members and lets the
+ * pure rules in src/core/raft/autopilot.ts decide the next change.
  */
 import type { MemberId, NodeId } from '../../core/lib/ids.ts';
 import { nodeOfMember } from '../../core/lib/ids.ts';
@@ -13,14 +13,14 @@ import type { Replica } from '../member/replica.ts';
 
 const INTERVAL_MS = 250;
 /**
- * A node leads for at least this long before it hands over: on machines that are all too slow the
- * leadership would wander otherwise.
+ * The minimum time that a node leads before it transfers leadership for being slow. Otherwise
+ * leadership would keep moving when all nodes are slow.
  */
 const OFFICE_MS_MIN = 30_000;
 
 export interface AutopilotHooks {
   knownNode(node: NodeId): KnownNode | undefined;
-  /** Sees to it that this node leads no more if the process has slept and nobody has noticed yet. */
+  /** Makes this node step down if the process was suspended and that has not been detected yet. */
   checkSuspended(): void;
 }
 
@@ -34,7 +34,7 @@ export class Autopilot {
   readonly #evicted = new Set<MemberId>();
   readonly #startedAt: number;
   readonly #timer: { cancel(): void };
-  /** When each member answered last, as of this tick. */
+  /** When each member last responded, as of this tick. */
   #ackedAt: ReadonlyMap<MemberId, number> = new Map();
 
   constructor(context: NodeContext, replica: Replica, leader: Leader, hooks: AutopilotHooks) {
@@ -55,8 +55,8 @@ export class Autopilot {
   }
 
   /**
-   * Bars a member whose disk seems rolled back or cloned: its copy of the log must not count any
-   * more.
+   * Evicts a member whose disk appears to be rolled back or cloned, because its copy of the log can
+   * no longer be trusted.
    */
   alarm(member: MemberId, reason: string): void {
     this.#evicted.add(member);
@@ -66,7 +66,7 @@ export class Autopilot {
     });
   }
 
-  /** This node is too slow to lead: another voter that keeps up may do it. */
+  /** Transfers leadership to an up-to-date voter, because this node is too slow. */
   handOver(): void {
     const now = this.#context.now();
     const { raft } = this.#replica;
@@ -90,7 +90,10 @@ export class Autopilot {
     this.#replica.transfer(best.member);
   }
 
-  /** @returns whether this node may go: it is out of the configuration, and its session has ended. */
+  /**
+   * Advances a node's departure. Returns true once it is out of the configuration and its session
+   * has ended.
+   */
   release(node: NodeId): boolean {
     const { sessions } = this.#leader;
     const session = sessions.ofNode(node);
@@ -102,12 +105,14 @@ export class Autopilot {
     if (this.#replica.raft.configChangePending) return false;
     if (this.#closing()) return this.#releaseAll(node);
     if ([...this.#configured()].some((member) => nodeOfMember(member) === node)) return false;
-    // Ending the session hands back what the node still holds. Otherwise it would count as lost.
+    // Ending the session requeues the node's remaining claims. Otherwise they would count as lost.
     this.#leader.endSession(node);
     return session === undefined;
   }
 
-  /** Whether the whole cluster is being shut down. The log stays where it is then. */
+  /**
+   * Whether the whole cluster is shutting down, in which case the configuration is left unchanged.
+   */
   #closing(): boolean {
     for (const session of this.#leader.sessions.all())
       if (session.downSince === undefined && !session.leaving && !this.#leaves(session.node))
@@ -116,9 +121,9 @@ export class Autopilot {
   }
 
   /**
-   * Lets all nodes go when the whole cluster is shut down. Nobody goes while somebody still has
-   * something to finish, since recording that takes a majority. Then all sessions end, and the
-   * leader goes last: the others need it to be let go.
+   * Releases nodes during a shutdown of the whole cluster. No node is released while any has work
+   * to finish, because recording results needs a quorum. Then all sessions end, and the leader
+   * leaves last because it must release the others.
    */
   #releaseAll(node: NodeId): boolean {
     const { self, ports } = this.#context;
@@ -135,8 +140,8 @@ export class Autopilot {
   }
 
   /**
-   * Whether a node wants to leave. Its beacons count as well as its request, since a leader that
-   * was just elected has not been asked yet.
+   * Whether a node wants to leave. Its beacon counts as well as its request, because a newly
+   * elected leader has not received the request yet.
    */
   #leaves(node: NodeId): boolean {
     return this.#leaving.has(node) || this.#hooks.knownNode(node)?.beacon.stopping === true;
@@ -144,11 +149,11 @@ export class Autopilot {
 
   #tick(): void {
     const { raft } = this.#replica;
-    // After a sleep of this machine the answers from before it are old, though they seem to be of
-    // this moment.
+    // After a suspend, responses from before it look recent although they are old.
     this.#hooks.checkSuspended();
     if (!this.#replica.mayPlan()) return;
-    // A change that was begun is finished first, or nobody could lead what is left on the disks.
+    // Finish a configuration change that has started, or the remaining disks might be unable to
+    // elect a leader.
     if (this.#closing() && raft.config.outgoing.length === 0) return;
     if (raft.configChangePending && raft.config.outgoing.length === 0) return;
     if (this.#level.look(this.#configured())) return;
@@ -178,16 +183,16 @@ export class Autopilot {
     else this.#replica.changeConfig(decision.voters, decision.standbys, decision.removed);
   }
 
-  /**
-   * Takes back the leave of a node that has opened a new session since: it is there again, and
-   * stays.
-   */
+  /** Cancels the departure of nodes that have since opened a new session. */
   #welcomeBack(): void {
     for (const node of this.#leaving)
       if (this.#leader.sessions.ofNode(node)?.leaving === false) this.#leaving.delete(node);
   }
 
-  /** Everybody with a session that could hold the log, and those of the configuration that answer without one. */
+  /**
+   * Returns the nodes with a session that could store the log, plus configured members that respond
+   * without a session.
+   */
   #members(now: number): AutopilotMember[] {
     const members: AutopilotMember[] = [];
     for (const session of this.#leader.sessions.all()) {
@@ -237,13 +242,13 @@ export class Autopilot {
     return this.#ackedAt.get(member) ?? -Infinity;
   }
 
-  /** How long each member of the configuration that does not answer has been silent. */
+  /** Returns how long each unresponsive member of the configuration has been silent. */
   #dead(now: number): Map<MemberId, number> {
     const dead = new Map<MemberId, number>();
     for (const member of this.#configured()) {
       if (member === this.#replica.self) continue;
       const session = this.#leader.sessions.ofNode(nodeOfMember(member));
-      // Another disk of the same node has a session, so this member is gone for good.
+      // Another disk of the same node has a session, so this member is permanently gone.
       const replaced = session !== undefined && session.member !== '' && session.member !== member;
       const bySession =
         session?.member === member && session.downSince === undefined
@@ -257,8 +262,8 @@ export class Autopilot {
   }
 
   /**
-   * Members on their way out, also those that have lost their seat already: they must not get one
-   * again.
+   * Returns the members that are leaving, including those already removed from the configuration,
+   * which must not be added again.
    */
   #leavingMembers(members: readonly AutopilotMember[]): Set<MemberId> {
     const all = [...this.#configured(), ...members.map(({ member }) => member)];
@@ -266,7 +271,7 @@ export class Autopilot {
   }
 }
 
-/** The address part that tells machines apart; '' when unknown. */
+/** Returns the host part of the first address; '' if unknown. */
 function hostOf(addresses: readonly string[]): string {
   const first = addresses[0];
   return first === undefined ? '' : first.split('/').slice(0, 3).join('/');

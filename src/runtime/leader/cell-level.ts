@@ -1,6 +1,6 @@
 /**
- * The leader's hand on the level of its cell, which says what the log may hold (PROTOCOL §11): it rises once the last
- * member runs a version that understands more, and never falls.
+ * Manages the cell's protocol level, which limits what the log may contain. The leader raises it
+ * once all members support a higher level, and it never falls. See docs/internals/versions.md.
  */
 import { nodeOfMember, type MemberId, type NodeId } from '../../core/lib/ids.ts';
 import type { NodeContext } from '../context.ts';
@@ -9,10 +9,10 @@ import type { Replica } from '../member/replica.ts';
 export class CellLevel {
   readonly #context: NodeContext;
   readonly #replica: Replica;
-  /** Since when all members understand more than the log may hold. */
+  /** Since when all members have supported a level above the cell's. */
   #ableSince: number | undefined;
   #raising = false;
-  /** Nodes whose users were told that their version is too old. */
+  /** Nodes for which a warning about their old version has been logged. */
   readonly #told = new Set<NodeId>();
 
   constructor(context: NodeContext, replica: Replica) {
@@ -21,9 +21,10 @@ export class CellLevel {
   }
 
   /**
-   * Raises the level if all members have been able to follow for a while: as long as that, a node can still be started
-   * with the version that it had before.
-   * @returns whether that is under way: no member is added meanwhile, since it might be too old.
+   * Raises the level once all members have supported the new one for a while. Until then, a node
+   * can still be downgraded.
+   * @returns Whether the level is being raised. No member may be added meanwhile, because it might
+   * be too old.
    */
   look(members: Iterable<MemberId>): boolean {
     if (this.#raising) return true;
@@ -59,9 +60,9 @@ export class CellLevel {
   }
 
   /**
-   * Whether this node may be given the log. A node that is not connected gets the benefit of the
-   * doubt.
-   * @param version of its software, as far as it is known.
+   * Whether the node's version is new enough to store the log. A disconnected node is assumed to
+   * be.
+   * @param version The node's software version, if known.
    */
   isUnderstoodBy(node: NodeId, version = ''): boolean {
     const { self, ports, init } = this.#context;

@@ -1,10 +1,10 @@
 /**
- * Records the checkpoints of running modules. A checkpoint only replaces the one before it when it
- * would outlive its node, so the leader has another node keep a copy first. Of the checkpoints that
- * come meanwhile only the newest is copied next.
+ * Records the checkpoints of running modules. A checkpoint replaces the previous one only when it
+ * would survive the loss of its node, so the leader first has another node copy it. Of the
+ * checkpoints that arrive meanwhile, only the newest is copied next.
  *
- * When an execution ends, its last checkpoint is recorded at once: its node still has the files,
- * and the next attempt begins now. A node that is about to leave is the exception, since it may be
+ * When an execution ends, its last checkpoint is recorded immediately, because its node still has
+ * the files and the next attempt is about to start. The exception is a leaving node, which may be
  * gone before a large checkpoint is copied.
  */
 import { liveFences } from '../../core/cell/state/accessors.ts';
@@ -20,15 +20,15 @@ import { rankedNodes } from '../blobs/ranked-nodes.ts';
 type Checkpointed = Extract<WorkMessage, { type: 'checkpoint' }>;
 
 /**
- * Nodes that are asked for a copy, one after the other. When none of them keeps one, the copy on
- * the module's own node has to do.
+ * How many nodes are tried in turn for a copy. If none succeeds, the copy on the module's own node
+ * must suffice.
  */
 const ASKED_FOR_ONE_MAX = 3;
 
 export interface CheckpointIntakeInit extends CopiesInit {
   /**
-   * Nodes other than `node` that could keep a copy, in the given order, but those without room
-   * last.
+   * Returns the nodes other than `node` that could store a copy, in the given order but with full
+   * nodes last.
    */
   readonly couldKeep: (node: NodeId, order: (nodes: NodeId[]) => NodeId[]) => readonly NodeId[];
 }
@@ -37,18 +37,15 @@ interface Pending {
   readonly from: NodeId;
   /** The checkpoint that is being copied. */
   readonly copied: Checkpointed;
-  /** The newest checkpoint that came since. */
+  /** The newest checkpoint that has arrived since the copy was queued. */
   newer: Checkpointed | undefined;
-  /** Takes back the request for a copy; undefined while the checkpoint waits for its turn. */
+  /** Cancels the copy request; undefined while the checkpoint is still queued. */
   giveUp: (() => void) | undefined;
 }
 
 export class CheckpointIntake {
   readonly #init: CheckpointIntakeInit;
-  /**
-   * Checkpoints that are not recorded yet, by execution, in the order in which copies are asked
-   * for.
-   */
+  /** Unrecorded checkpoints by execution, in the order in which they are copied. */
   readonly #pending = new Map<Fence, Pending>();
   #asked = 0;
 
@@ -62,8 +59,8 @@ export class CheckpointIntake {
   }
 
   came(from: NodeId, message: Checkpointed): void {
-    // Workers repeat a checkpoint when the leader changes, since they cannot know whether it was
-    // recorded.
+    // Ignore duplicates. Workers resend a checkpoint after a leader change, because it may not have
+    // been recorded.
     if (!this.#isLive(message) || this.#earlier(message)?.files.cid === message.files.cid) return;
     const { fence } = message.claim;
     const pending = this.#pending.get(fence);
@@ -76,9 +73,9 @@ export class CheckpointIntake {
   }
 
   /**
-   * Records the last checkpoints of executions that are over. To be called before their end is
-   * proposed, since the cell takes no checkpoint of an execution after that.
-   * @param leaves their node takes no more work, and may be gone in a moment.
+   * Records the last checkpoints of executions that have ended. Call this before proposing their
+   * results, because the reducer rejects later checkpoints.
+   * @param leaves Whether their node is leaving and may be gone soon.
    */
   ended(claims: readonly Pick<RunningClaim, 'fence'>[], leaves: boolean): void {
     for (const { fence } of claims) {
@@ -92,8 +89,8 @@ export class CheckpointIntake {
   }
 
   /**
-   * Gives up the copies of executions whose session is over. Their node is gone, so copies would be
-   * looked for in vain while other checkpoints wait.
+   * Cancels the copies for executions whose session has ended. Their node is gone, so the copies
+   * would fail and only delay other checkpoints.
    */
   sessionClosed(): void {
     for (const [fence, pending] of this.#pending)
@@ -106,7 +103,7 @@ export class CheckpointIntake {
     return record !== undefined && liveFences(record).includes(fence);
   }
 
-  /** The recorded checkpoint of the same module, if it was made from the same inputs. */
+  /** Returns the module's recorded checkpoint, if it was made from the same inputs. */
   #earlier({ claim: { run, module }, inputsHash }: Checkpointed): Checkpoint | undefined {
     const kept = moduleAt(this.#init.state(), run, module)?.checkpoint;
     return kept?.inputsHash === inputsHash ? kept : undefined;
@@ -131,8 +128,8 @@ export class CheckpointIntake {
 
   #ask(fence: Fence, pending: Pending, [node, ...others]: readonly NodeId[]): void {
     const { from, copied } = pending;
-    // No other node can keep a copy, so the checkpoint counts with one copy as long as its node is
-    // there.
+    // No other node can store a copy, so record the checkpoint with a single copy if its node is
+    // still connected.
     if (node === undefined) return this.#copied(fence, pending, this.#init.context.isThere(from));
     pending.giveUp = this.#init.requests.ask({
       node,

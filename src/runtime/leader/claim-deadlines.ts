@@ -1,9 +1,8 @@
 /**
- * The leader's back-up for timeouts. The worker enforces them; when it does not, because it hangs
- * or is gone while its session lives, the leader releases the claim some time later. Time is
- * counted by the leader's monotonic clock from when it first knew of the claim, since the log's
- * time may have leapt since the module began. Claims are in a heap, so that those that are not due
- * cost nothing.
+ * The leader's fallback for module timeouts. Workers enforce timeouts; if one fails to, because it
+ * hangs or is gone while its session lives, the leader releases the claim a little later. Time is
+ * measured on the leader's monotonic clock from when it first saw the claim, because log time may
+ * have jumped. Deadlines are kept in a heap, so those that are not due cost nothing.
  */
 import { Heap } from '../../core/lib/heap.ts';
 import type { Fence, RunNumber } from '../../core/lib/ids.ts';
@@ -12,18 +11,18 @@ import { graceMsOf } from '../../core/cell/spec/policy.ts';
 import { moduleAt, type CellState } from '../../core/cell/state/state.ts';
 import type { RunningClaim } from '../../core/cell/spec/types.ts';
 
-/** Added to the module's own timeout and the grace after it: the way of the result. */
+/** Added to the module's timeout and grace period, to allow for delivering the result. */
 const MARGIN_MS = 10_000;
 
 interface Deadline extends RunningClaim {
-  /** Monotonic ms, as everywhere here. */
+  /** The deadline in monotonic ms, like all times in this file. */
   readonly at: number;
 }
 
 export class ClaimDeadlines {
   #heap = new Heap<Deadline>((a, b) => a.at < b.at);
 
-  /** A new leader gives each claim its whole time once more. */
+  /** Rebuilds the deadlines for a new leader, which gives each claim its full timeout again. */
   rebuild(state: CellState, now: number): void {
     this.#heap = new Heap<Deadline>((a, b) => a.at < b.at);
     for (const session of state.sessions.values()) {
@@ -41,9 +40,9 @@ export class ClaimDeadlines {
   }
 
   /**
-   * Takes out the claims that are still live and should have ended. Each is returned once.
-   * @param spared tells claims that have ended well and are about to be recorded: they are looked
-   * at again later.
+   * Removes and returns the live claims that are overdue. Each is returned once.
+   * @param spared Identifies claims that have succeeded and are about to be recorded. They are
+   * checked again later.
    */
   due(
     state: CellState,

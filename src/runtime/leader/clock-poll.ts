@@ -1,23 +1,28 @@
 /**
- * What the wall clocks of a cluster say together (PROTOCOL §4). Keepalives tell the leader what each clock shows; it sends
- * back what most of them do, so that a node whose clock is wrong can say so.
+ * Estimates the cluster's consensus wall time. Keepalives report each node's clock to the leader,
+ * which replies with the majority's time, so that a node with a wrong clock can report it. See
+ * docs/internals/leases.md.
  */
 import { wallText } from '../../core/lib/wall-text.ts';
 
-/** Clocks that differ by less count as equal: a keepalive is on its way for a while. */
+/** Clocks that differ by less than this count as equal, to allow for keepalive delays. */
 export const CLOCKS_AGREE_MS = 60_000;
 
 export interface PolledClock {
   /**
-   * How far the clock that most agree with is ahead of the leader's, ms. Where they do not agree,
-   * it is the median, or the lower one of the two in the middle.
+   * How far the median clock is ahead of the leader's, in milliseconds. With an even number of
+   * clocks, the lower median is used.
    */
   readonly aheadMs: number;
   readonly agreeing: number;
   readonly asked: number;
 }
 
-/** @param aheadMs of each clock that is known, against the same one. @returns undefined for fewer than two. */
+/**
+ * Finds the median clock.
+ * @param aheadMs The offset of each known clock from a common reference.
+ * @returns Undefined if there are fewer than two clocks.
+ */
 export function pollClocks(aheadMs: readonly number[]): PolledClock | undefined {
   if (aheadMs.length < 2) return undefined;
   const middle = aheadMs.toSorted((a, b) => a - b)[(aheadMs.length - 1) >> 1]!;
@@ -25,12 +30,12 @@ export function pollClocks(aheadMs: readonly number[]): PolledClock | undefined 
   return { aheadMs: middle, agreeing, asked: aheadMs.length };
 }
 
-/** Whether more than one clock, and more than half of them, agree: no single one decides. */
+/** Whether at least two clocks, and more than half of all clocks, agree. */
 export function isMajority({ agreeing, asked }: PolledClock): boolean {
   return agreeing > 1 && 2 * agreeing > asked;
 }
 
-/** The trouble that a node reports whose clock shows another time than those of most nodes. */
+/** Returns the condition text for a node whose clock differs from the other nodes' clocks. */
 export function clockDiffers(own: number, others: number, agreeing: number, asked: number): string {
   return `the clock of this machine shows ${wallText(Math.max(0, own))}, and ${agreeing} of ${asked} nodes show ${wallText(others)}: ${2 * agreeing > asked ? 'set it, by NTP for example' : 'one of them is wrong'}`;
 }

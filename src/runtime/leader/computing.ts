@@ -1,8 +1,8 @@
 /**
- * Tells nodes that are dead from nodes that are silent because a function computes. A registered
- * function (`call`) keeps the event loop busy until it returns, so its node says nothing meanwhile.
- * As long as the process is there, such a node keeps its session and its modules, since others
- * would only compute the same once more.
+ * Distinguishes dead nodes from nodes that are silent because they are computing. A registered
+ * function (`call`) blocks the event loop until it returns, so its node sends nothing meanwhile. As
+ * long as the process exists, the node keeps its session and its modules, because another node
+ * would only repeat the same work.
  */
 import { specOf } from '../../core/cell/state/accessors.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
@@ -11,14 +11,17 @@ import type { NodeContext } from '../context.ts';
 import type { SoftSession } from './leader-sessions.ts';
 import { kindOf } from '../../records/actions.ts';
 
-/** A node that is silent for longer loses its session, even if a function still computes there. */
+/**
+ * A node that is silent for longer than this loses its session, even if a function is still running
+ * there.
+ */
 const COMPUTING_MS_MAX = 600_000;
-/** How long an answer about whether a process is there is believed. */
+/** How long the result of probing a node's process stays valid. */
 const ASK_AGAIN_MS = 1000;
 
 export class ComputingNodes {
   readonly #context: NodeContext;
-  /** Silent nodes: when each was last asked for, and whether its process was there. */
+  /** For each silent node, when it was last probed and whether its process was listening. */
   readonly #asked = new Map<NodeId, { at: number; listens: boolean }>();
 
   constructor(context: NodeContext) {
@@ -26,8 +29,8 @@ export class ComputingNodes {
   }
 
   /**
-   * Whether a computing function explains why a session is silent or its connection gone. Until it
-   * is known whether the process is there, it does.
+   * Whether a running function explains why a session is silent or disconnected. This is assumed
+   * until a probe shows that the process is gone.
    */
   explains(state: CellState, { id, node, lastHeardAt }: SoftSession): boolean {
     const now = this.#context.now();
@@ -44,7 +47,7 @@ export class ComputingNodes {
     return asked.listens;
   }
 
-  /** Forgets that a node was silent. */
+  /** Clears the probe state of a node that has responded. */
   heard(node: NodeId): void {
     this.#asked.delete(node);
   }

@@ -1,6 +1,7 @@
 /**
- * Evaluates the conditions that modules wait for, while this node leads, and proposes the answers. The work is done in slices,
- * so that heartbeats continue however many conditions there are, and runs take turns, so that none delays the others for long.
+ * Evaluates modules' `if` conditions on the leader and proposes the decisions. The work is sliced,
+ * so heartbeats continue however many conditions there are, and runs take turns, so none delays the
+ * others for long.
  */
 import { specOf } from '../../core/cell/state/accessors.ts';
 import { itemsAhead, valuesOfNeed } from '../../core/cell/state/foreach.ts';
@@ -20,9 +21,9 @@ import type { ConditionContext, EvaluateCondition } from '../../ports/conditions
 import type { NodeContext } from '../context.ts';
 import { stepsPerTurn } from '../turns.ts';
 
-/** Answers in one log entry: one may have 10,000 bytes for its items. */
+/** The number of decisions per log entry. Each may need 10,000 bytes for its items. */
 const DECISIONS_PER_ENTRY = 16;
-/** The cost of collecting the result of one needed module. */
+/** The cost of collecting the result of one dependency, in `Slice` steps. */
 const STEPS_PER_NEED = 10;
 
 export interface ConditionsInit {
@@ -41,7 +42,10 @@ export class Conditions {
   readonly #init: ConditionsInit;
   /** The pending modules of each run by index, with their evaluation once it has started. The first run has the next turn. */
   readonly #pending = new Map<RunNumber, Map<number, Evaluation | undefined>>();
-  /** Only the timer refills it, so all log entries that are applied in one turn share one slice. */
+  /**
+   * The work budget. Only the timer refills it, so all log entries applied in one turn share one
+   * slice.
+   */
   readonly #slice: Slice;
   #timer: Timer | undefined;
 
@@ -50,7 +54,7 @@ export class Conditions {
     this.#slice = new Slice(stepsPerTurn(init.context));
   }
 
-  /** The previous leader may have left conditions unanswered. */
+  /** Queues all open conditions, which the previous leader may have left undecided. */
   rebuild(): void {
     for (const { flow, modules } of this.#init.state().runs.values())
       if (flow !== null) for (const module of modules.filter(isAsked)) this.#add(module);
@@ -71,7 +75,10 @@ export class Conditions {
     this.#pending.clear();
   }
 
-  /** An evaluation in progress starts again, because the module's dependencies may have changed. */
+  /**
+   * Queues a module. An evaluation in progress restarts, because the module's dependencies may have
+   * changed.
+   */
   #add({ run, index }: ModuleRecord): void {
     const modules = this.#pending.get(run.number) ?? new Map<number, Evaluation | undefined>();
     this.#pending.set(run.number, modules.set(index, undefined));

@@ -1,7 +1,7 @@
 /**
- * Asks whether the files of a reused result still exist. A result that is taken over, from the
- * cache or by a rerun, may be old, and the log only knows who had its files then. The run cannot
- * end before somebody has confirmed them, so the questions are sent at once and not with the next
+ * Checks that the files of a reused result still exist. A result taken from the cache or from an
+ * earlier run may be old, and the log only records who had its files at the time. The run cannot
+ * finish until a holder confirms them, so requests are sent immediately instead of on the next
  * tick.
  */
 import { isRecorded, itemOf, presentHolders } from '../../core/cell/state/copies.ts';
@@ -19,17 +19,17 @@ export interface ConfirmationsInit {
   readonly state: () => CellState;
   readonly propose: (command: Command) => void;
   readonly stamp: () => number;
-  /** Told when a node that should have the files lacks them and found nobody else who has them. */
+  /** Called when a recorded holder lacks the files and found no other node that has them. */
   readonly missing: (module: ModuleRecord) => void;
 }
 
-/** The questions to all holders of one module's files. */
+/** The requests to all holders of one module's files. */
 interface Round {
   readonly module: ModuleRecord;
   readonly generation: number;
-  /** How many of the questions have no answer yet. */
+  /** The number of unanswered requests. */
   left: number;
-  /** Whether the log was told of a node that has the files. */
+  /** Whether a holder has already confirmed the files in this round. */
   isTold: boolean;
 }
 
@@ -41,9 +41,7 @@ interface Question {
 export class Confirmations {
   readonly #init: ConfirmationsInit;
   readonly #waiting = new Set<Question>();
-  /**
-   * Questions that were sent and have no answer yet. Calling the function takes the question back.
-   */
+  /** The cancel function of each unanswered request. */
   readonly #open = new Map<Question, () => void>();
   readonly #rounds = new Map<ModuleRecord, Round>();
   readonly #changes: HolderItem[] = [];
@@ -54,8 +52,8 @@ export class Confirmations {
   }
 
   /**
-   * Asks all nodes that should have the files of this module, unless they are being asked. One that
-   * has them is enough for the run. A node that has lost them fetches them from another one.
+   * Queries all recorded holders of the module's files, unless that is already in progress. One
+   * confirmation is enough for the run. A holder that lost the files fetches them from another.
    */
   ask(module: ModuleRecord): void {
     if (this.#rounds.get(module)?.generation === module.generation) return;
@@ -72,7 +70,7 @@ export class Confirmations {
     this.#goOn();
   }
 
-  /** Takes back all questions. Answers that still come change nothing. */
+  /** Cancels all requests. Late responses are ignored. */
   stop(): void {
     this.#waiting.clear();
     for (const giveUp of this.#open.values()) giveUp();
@@ -81,7 +79,9 @@ export class Confirmations {
     this.#changes.length = 0;
   }
 
-  /** Sends the questions and proposes the changes of this turn together, when the turn ends. */
+  /**
+   * Sends the queued requests and proposes the holder changes in one batch at the end of the turn.
+   */
   #goOn(): void {
     if (this.#planned) return;
     this.#planned = true;
@@ -131,9 +131,8 @@ export class Confirmations {
       round.isTold = true;
       return;
     }
-    // A node that is not connected comes back soon or loses its session, so it is given time. A
-    // connected node that does not confirm its files would hold up the run for ever, so it counts
-    // as one that has lost them.
+    // A disconnected node will soon return or lose its session, so give it time. A connected node
+    // that does not confirm its files would block the run forever, so treat it as having lost them.
     const isThere = end !== 'silent' || context.isThere(node);
     if (end !== 'missing' && !(isAwaited && isThere)) return;
     context.note(

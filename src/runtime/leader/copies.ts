@@ -1,10 +1,10 @@
 /**
- * Keeps what modules left available. As long as a run wants files, two nodes shall have them, and
- * the log shall know which. Files on too few nodes are copied to another one. When no node has them
- * any more and somebody still needs them, the module is executed again (Invalidate).
+ * Keeps artifacts available. While a run needs them, two nodes should store them and the log should
+ * record which. Under-replicated files are copied to another node. If no node has them any more and
+ * they are still needed, the module runs again (the `invalidate` command).
  *
- * Which node is asked for a copy follows from the module and the nodes that are there, so a new
- * leader chooses the same ones. Whatever is not in the log is found out by asking.
+ * The target of a copy depends only on the module and the available nodes, so a new leader chooses
+ * the same one. Anything that the log does not record is discovered by querying nodes.
  */
 import { specOf } from '../../core/cell/state/accessors.ts';
 import {
@@ -50,37 +50,43 @@ import {
 import { LooseCopies } from './loose-copies.ts';
 import { rankedNodes } from '../blobs/ranked-nodes.ts';
 
-/** A module whose files are on fewer nodes than they should be. */
+/** A module whose artifacts are under-replicated. */
 interface Short {
   readonly module: ModuleRecord;
-  /** The generation that left these files. Answers about them say nothing of files that are made anew. */
+  /**
+   * The generation that produced these files. Responses about them do not apply to a later
+   * generation.
+   */
   readonly generation: number;
-  /** Since when none of the nodes that have the files is there (monotonic ms). */
+  /** When the last holder became unavailable, in monotonic ms. */
   lostAt: number | undefined;
-  /** When a node last looked for the files and found nobody who has them. */
+  /** When a node last searched for the files and found no source. */
   missedAt: number;
-  /** Nodes that should have the files by the log, and from which somebody could not get them. */
+  /** Recorded holders from which another node failed to fetch the files. */
   readonly doubted: Set<NodeId>;
-  /** For a reused result: when its holders were last asked whether they still have the files. */
+  /** For a reused result, when its holders were last asked to confirm the files. */
   confirmedAt: number;
-  /** When executing the module again was last proposed. */
+  /** When rerunning the module was last proposed. */
   proposedAt: number;
-  /** Nodes that are being asked for a copy. Calling the function takes the question back. */
+  /** The cancel function of the open copy request to each node. */
   readonly asking: Map<NodeId, () => void>;
-  /** Nodes that are not asked again before this time (monotonic ms). */
+  /** Nodes that get no further request before this time (monotonic ms). */
   readonly restUntil: Map<NodeId, number>;
   /**
-   * Nodes that have the files by their own word, while the log does not say so yet; until when that
-   * is believed (monotonic ms).
+   * Nodes that reported having the files but are not recorded in the log yet, with the time until
+   * which they count (monotonic ms).
    */
   readonly came: Map<NodeId, number>;
 }
 
-/** A node that is about to leave. Its copies count for others only as long as it is there. */
+/** A node that is leaving. Its copies can still serve as sources, but do not count as replicas. */
 interface Leaving {
-  /** Modules whose files are on this node only. */
+  /** Modules whose files exist only on this node. */
   readonly last: Set<ModuleRecord>;
-  /** When the node last asked to leave (monotonic ms). It repeats that until it is let go. */
+  /**
+   * When the node last requested to leave (monotonic ms). It repeats the request until it is
+   * released.
+   */
   askedAt: number;
 }
 
@@ -88,7 +94,9 @@ export class Copies {
   readonly checkpoints: CheckpointIntake;
   readonly #init: CopiesInit;
   readonly #short = new Map<ModuleRecord, Short>();
-  /** Nodes without room for copies: until this time (monotonic ms) they are asked last. */
+  /**
+   * Nodes without disk space. They are the last choice for copies until this time (monotonic ms).
+   */
   readonly #fullUntil = new Map<NodeId, number>();
   readonly #leaving = new Map<NodeId, Leaving>();
   readonly #loose: LooseCopies;
@@ -97,9 +105,12 @@ export class Copies {
   #lost: LostItem[] = [];
   #asked = 0;
   readonly #ticks: Routine;
-  /** Nodes that have a session and do not leave; undefined when that has to be worked out anew. */
+  /**
+   * Cached set of nodes that have a session and are not leaving; undefined if it must be
+   * recomputed.
+   */
   #stay: ReadonlySet<NodeId> | undefined;
-  /** Where the next tick goes on: one tick looks at a bounded number of modules. */
+  /** Where the next tick resumes, since each tick examines a bounded number of modules. */
   #cursor: Iterator<Short> = this.#short.values();
   #stopped = false;
 
@@ -122,7 +133,7 @@ export class Copies {
     );
   }
 
-  /** Looks at all files once, for a leader that has just been elected. */
+  /** Examines all files once. Called by a newly elected leader. */
   rebuild(): void {
     this.#each((module) => {
       this.#consider(module);
@@ -140,7 +151,10 @@ export class Copies {
     for (const short of this.#short.values()) this.#drop(short);
   }
 
-  /** A module has changed. It may have ended with files or a log, or have begun to run again. */
+  /**
+   * Handles a change to a module, which may have ended with files or a log, or started to run
+   * again.
+   */
   made(run: RunNumber, module: number): void {
     const state = this.#init.state();
     const record = moduleAt(state, run, module);
@@ -148,15 +162,15 @@ export class Copies {
     this.#consider(record);
     this.#confirm(record);
     this.#loose.ended(record);
-    // The module runs again and takes its inputs once more. Their holders may have gone while
-    // nobody wanted them.
+    // The module is running again and needs its inputs again. Their holders may have left while the
+    // files were not needed.
     if (record.generation > 1 && !isFinal(record.phase))
       for (const source of sourcesOf(record)) this.#consider(source);
   }
 
   /**
-   * Looks at results that were applied, whether or not they counted. They may report inputs that
-   * nobody has, and have logs of stopped executions that should outlive their nodes.
+   * Examines applied results, whether or not they were accepted. They may report missing inputs, or
+   * carry logs of stopped executions that need a copy.
    */
   heardOf(items: readonly ResultItem[]): void {
     const state = this.#init.state();
@@ -168,7 +182,10 @@ export class Copies {
     }
   }
 
-  /** The log has taken these changes. Until then it named a node that had lost its copy, and the files seemed to be safe. */
+  /**
+   * Re-examines modules after a holder was removed in the log. Until then, their files appeared to
+   * be fully replicated.
+   */
   holdersChanged(items: readonly HolderItem[]): void {
     for (const { run, module, on } of this.#stopped ? [] : items) {
       const record = on ? undefined : moduleAt(this.#init.state(), run, module);
@@ -176,7 +193,7 @@ export class Copies {
     }
   }
 
-  /** A run was submitted. It may have brought files, and may reuse results of earlier runs. */
+  /** Handles a new run, which may come with files or reuse the results of earlier runs. */
   submitted(run: RunNumber): void {
     const state = this.#init.state();
     this.#loose.came(run);
@@ -192,7 +209,10 @@ export class Copies {
     if (record !== undefined) this.#loose.checkpointed(record);
   }
 
-  /** Looks at all files when a second node comes: until then one copy had to be enough. */
+  /**
+   * Handles a node joining. When it is the second node, all files are examined, because until then
+   * they could only have one copy.
+   */
   nodeCame(node: NodeId): void {
     this.#leaving.delete(node);
     this.#stay = undefined;
@@ -211,8 +231,8 @@ export class Copies {
   }
 
   /**
-   * A node could not fetch the inputs of this module, so all nodes that should have them are asked
-   * to check.
+   * Handles a failure to fetch this module's inputs by asking all their recorded holders to verify
+   * them.
    */
   missed(run: RunNumber, module: number): void {
     const taker = moduleAt(this.#init.state(), run, module);
@@ -225,9 +245,8 @@ export class Copies {
   }
 
   /**
-   * Has others copy the files that only this node has, also those of runs that have ended, since it
-   * wants to leave.
-   * @returns how many modules still have their files on this node only.
+   * Replicates the files that exist only on a leaving node, including those of finished runs.
+   * @returns How many modules still have their files only on that node.
    */
   handOver(node: NodeId): number {
     const state = this.#init.state();
@@ -258,8 +277,8 @@ export class Copies {
   }
 
   /**
-   * Nodes other than `node` that could keep a copy, in the given order, but those without room
-   * last.
+   * Returns the nodes other than `node` that could store a copy, in the given order but with full
+   * nodes last.
    */
   couldKeep(node: NodeId, order = (nodes: NodeId[]): NodeId[] => nodes): NodeId[] {
     const now = this.#init.context.now();
@@ -280,8 +299,8 @@ export class Copies {
   }
 
   /**
-   * Asks whether the files of a reused result still exist. If they are gone, the result is dropped,
-   * and the module is executed again if its run is live.
+   * Checks that the files of a reused result still exist. If they are gone, the result is dropped,
+   * and the module runs again if its run is unfinished.
    */
   #confirm(module: ModuleRecord): void {
     if (this.#stopped || module.reusedFrom === 0 || !isRecorded(this.#init.state(), module)) return;
@@ -310,7 +329,7 @@ export class Copies {
     return short;
   }
 
-  /** Nodes that have a session and are not about to leave. */
+  /** Returns the nodes that have a session and are not leaving. */
   staying(): ReadonlySet<NodeId> {
     this.#stay ??= new Set(
       [...this.#init.state().sessionOfNode.keys()].filter((node) => !this.#leaving.has(node)),
@@ -323,8 +342,8 @@ export class Copies {
   }
 
   /**
-   * Whether too few nodes have the files of this module.
-   * @param came nodes that have them and that the log does not know yet.
+   * Whether the module's files are under-replicated.
+   * @param came Nodes that have the files but are not recorded in the log yet.
    */
   #isShort(module: ModuleRecord, came: ReadonlyMap<NodeId, number> = nobody): boolean {
     if (!isRecorded(this.#init.state(), module)) return false;
@@ -348,10 +367,10 @@ export class Copies {
     this.#short.delete(short.module);
   }
 
-  /** @returns whether anything is left to do. */
+  /** Examines the next batch of under-replicated modules. Returns whether any work remains. */
   #tick(): boolean {
     const now = this.#init.context.now();
-    // A node that has stopped asking to leave was let go, or stays after all.
+    // A node that has stopped requesting to leave has either been released or is staying.
     for (const [node, { askedAt }] of this.#leaving) {
       if (now - askedAt >= LEAVING_KNOWN_MS) this.nodeCame(node);
     }
@@ -371,8 +390,8 @@ export class Copies {
     const { module, doubted } = short;
     if (module.generation !== short.generation || !isRecorded(this.#init.state(), module))
       return this.#drop(short);
-    // Nodes that were asked to check have not answered yet, and their answers decide whether a copy
-    // is missing.
+    // Keep the entry while verification requests are open, because their responses decide whether a
+    // copy is missing.
     if (doubted.size + short.asking.size === 0 && !isUnconfirmed(module) && !this.#isShort(module))
       return this.#drop(short);
     const state = this.#init.state();
@@ -388,7 +407,7 @@ export class Copies {
       doubted.delete(doubt);
       if (present.includes(doubt)) this.#ask(short, doubt, true);
     }
-    // Asked once more, since nobody answered or the answers did not get into the log.
+    // Ask again, because no node responded or the responses did not reach the log.
     if (isUnconfirmed(module) && now - short.confirmedAt >= COPY_REST_MS) this.#confirm(module);
     for (const [node, until] of short.came) if (until <= now) short.came.delete(node);
     if (
@@ -402,10 +421,10 @@ export class Copies {
   }
 
   /**
-   * Whether the files have to be made again. That is so when their holders have been away for so
-   * long that making them again is no waste, and somebody has looked for them since. When all
-   * holders said that they have lost them, there is nobody to wait for. The third case is a reused
-   * result that nobody can confirm: the end of its run does not wait for ever.
+   * Whether the module must run again to recreate its files. That is the case if:
+   * - its holders have been gone for the grace period, and a search has failed since; or
+   * - all holders reported losing the files, so there is no node to wait for; or
+   * - it is a reused result that no node confirms, so its run would otherwise wait forever.
    */
   #isLost({ module, lostAt, missedAt, asking }: Short, now: number): boolean {
     const state = this.#init.state();
@@ -417,7 +436,7 @@ export class Copies {
     return missedAt !== -Infinity && (isGone || missedAt >= lostAt);
   }
 
-  /** The next node to ask for a copy. Nodes without room come last. */
+  /** Returns the next node to request a copy from. Full nodes come last. */
   #candidate({ module, restUntil }: Short, now: number): NodeId | undefined {
     const stay = [...this.staying()];
     const nodes = stay.filter(
@@ -425,8 +444,7 @@ export class Copies {
     );
     const ranked = rankedNodes(nodes, module.run.number, module.index);
     const any = ranked.find((node) => (this.#fullUntil.get(node) ?? 0) <= now);
-    // When no holder is there, even a full node may be asked: it may find somebody who has the
-    // files.
+    // If no holder is available, even a full node is worth asking, because it may find a source.
     return (
       any ??
       (presentHolders(this.#init.state(), module).length === 0 ? (ranked[0] ?? stay[0]) : undefined)
@@ -495,8 +513,8 @@ export class Copies {
 }
 
 /**
- * Whether the run cannot end because nobody has confirmed yet that the files of this reused result
- * exist.
+ * Whether the run cannot finish because the files of this reused result have not been confirmed
+ * yet.
  */
 function isUnconfirmed({ run, index }: ModuleRecord): boolean {
   return run.unconfirmed.has(index);
@@ -511,9 +529,9 @@ function sourcesOf(taker: ModuleRecord): Set<ModuleRecord> {
 }
 
 /**
- * How long files may be out of reach before they are made again: as long as it took to make them.
- * So at most twice the necessary time is spent, whether or not their node comes back. A reused
- * result took no time in this run, so the learned duration of the module counts.
+ * Returns how long files may be unreachable before they are recreated: as long as it took to
+ * produce them. This costs at most twice the optimal time, whether or not their node returns. A
+ * reused result took no time in this run, so the module's learned duration is used.
  */
 function graceMs(state: CellState, { run, outcome, template }: ModuleRecord): number {
   const tookMs =

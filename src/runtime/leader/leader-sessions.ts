@@ -1,6 +1,7 @@
 /**
- * What the leader knows of the sessions beyond the log: when each was last heard, what it offers, whether its connection
- * is there. Soft state: a new leader starts with "all heard just now" (a full new TTL for everybody, PROTOCOL §4).
+ * The leader's soft state for sessions: when each was last seen, what it offers and whether it is
+ * connected. It is not in the log, so a new leader treats every session as just seen and gives it a
+ * full TTL. See docs/internals/leases.md.
  */
 import type { Fence, MemberId, NodeId, RunNumber, SessionId } from '../../core/lib/ids.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
@@ -12,47 +13,56 @@ export interface SoftSession {
   readonly id: SessionId;
   readonly node: NodeId;
   readonly member: MemberId | '';
-  /** When this leader learned of the session, monotonic ms. */
+  /** When this leader first saw the session, in monotonic ms. */
   readonly openedAt: number;
   lastHeardAt: number;
-  /** Slots that the node offers. Until its first keepalive they are what the log says. */
+  /** The slots that the node offers. Until its first keepalive, this is the value from the log. */
   slots: number;
   load: number;
-  /** How fast the node receives files, as it measured it; 0 before that. */
+  /** The download rate reported by the node; 0 until measured. */
   receiveBytesPerSecond: number;
   addresses: readonly string[];
   /** The transfers of run specifications on this connection, complete or not. */
   readonly specs: Map<RunNumber, Transfer>;
-  /** When the last connection to the node closed; undefined while there is one. */
+  /** When the last connection to the node closed; undefined while it is connected. */
   downSince: number | undefined;
   /**
-   * Whether its claims were released because its connection was gone for too long. Such a node gets
-   * no work until it is heard again.
+   * Whether the session's claims were released because it was disconnected for too long. The node
+   * gets no work until it makes contact again.
    */
   released: boolean;
-  /** Whether it was opened under an earlier leader, and has not been heard by this one. */
+  /** Whether the session was opened under an earlier leader and has not contacted this one yet. */
   unconfirmed: boolean;
-  /** When each claim was last sent to the node, so that it is not sent again within a moment. */
+  /** When each claim was last sent to the node, so that it is not resent too soon. */
   readonly assigned: Map<Fence, number>;
-  /** All that the node had at its last keepalive, also what was told to stop. For explanations. */
+  /**
+   * The executions listed in the node's last keepalive, including those being stopped. Used for
+   * explanations.
+   */
   running: readonly RunningClaim[];
-  /** Fences of modules that succeeded there and wait for copies of their files. */
+  /**
+   * The fences of executions that succeeded on the node and are waiting for their files to be
+   * replicated.
+   */
   awaitingCopies: ReadonlySet<Fence>;
-  /** Fences of modules there that still wait for their inputs. */
+  /** The fences of executions on the node that are still fetching their inputs. */
   fetching: ReadonlySet<Fence>;
-  /** When the node said first that it fetches no more for a claim which it still has, monotonic ms. */
+  /**
+   * When the node first reported that each of its executions had finished fetching, in monotonic
+   * ms.
+   */
   fetchedAt: ReadonlyMap<Fence, number>;
   /**
-   * By how much the clock of the node is ahead of the leader's, ms; undefined until it has said so.
+   * How far the node's clock is ahead of the leader's; undefined until it has reported its time.
    */
   clockAheadMs: number | undefined;
-  /** Whether the node asked to leave. */
+  /** Whether the node has requested to leave. */
   leaving: boolean;
 }
 
 /**
- * Nodes of which it is remembered how often their session or connection was lost. Steady nodes are
- * chosen as voters.
+ * The maximum number of nodes whose lost sessions and connections are counted. Stable nodes are
+ * preferred as voters.
  */
 const FLAPS_MAX = 10_000;
 const noFences: ReadonlySet<Fence> = new Set();
@@ -64,9 +74,8 @@ export class LeaderSessions {
   #hasSeenRestart = false;
 
   /**
-   * Begins the term of a new leader: all sessions of the state count as heard now. A node that is
-   * not connected only gets the short grace of a lost connection, since all nodes dial a new
-   * leader.
+   * Initializes the sessions for a new leader, treating all as just seen. A disconnected node gets
+   * only the short grace period for a lost connection, because all live nodes dial a new leader.
    */
   reset(state: CellState, now: number, isConnected: (node: NodeId) => boolean): void {
     this.#sessions.clear();
@@ -120,8 +129,9 @@ export class LeaderSessions {
   }
 
   /**
-   * After one inherited session has ended unheard, the others may be dead too, as after a power cut.
-   * A module that was handed from one of them to the next would lose all its lives without running.
+   * Whether an inherited session may be dead. Once one has ended without contacting this leader,
+   * the others may be dead too, as after a power failure. A module passed from one to the next
+   * would use up its allowed losses without ever running.
    */
   isDoubtful(session: SoftSession): boolean {
     return session.unconfirmed && this.#hasSeenRestart;
@@ -132,7 +142,7 @@ export class LeaderSessions {
     this.flaps.set(node, (this.flaps.get(node) ?? 0) + 1);
   }
 
-  /** Gives all sessions more time, since this process could hear nobody for so long. */
+  /** Extends all sessions by the time during which this process could not receive messages. */
   excuse(ms: number): void {
     for (const session of this.#sessions.values()) {
       session.lastHeardAt += ms;
@@ -140,7 +150,7 @@ export class LeaderSessions {
     }
   }
 
-  /** A run has ended, so no node needs its specification any more. */
+  /** Cancels and forgets the specification transfers of a finished run. */
   forgetRun(run: RunNumber): void {
     for (const { specs } of this.#sessions.values()) {
       specs.get(run)?.cancel();
@@ -148,7 +158,7 @@ export class LeaderSessions {
     }
   }
 
-  /** Takes over what a node says of itself in a keepalive. */
+  /** Stores the status that a node reported in a keepalive. */
   told(
     session: SoftSession,
     {
@@ -163,7 +173,7 @@ export class LeaderSessions {
   ): void {
     const isFetching = new Set(fetching);
     const fetchedAt = new Map<Fence, number>();
-    // Most nodes fetch nothing.
+    // Skip the scan in the common case that the node is fetching nothing.
     if (session.fetching.size > 0 || session.fetchedAt.size > 0)
       for (const { fence } of running) {
         const at = session.fetchedAt.get(fence) ?? (session.fetching.has(fence) ? now : undefined);
@@ -188,7 +198,7 @@ export class LeaderSessions {
     return this.#ofNode.get(node);
   }
 
-  /** Whether this execution has succeeded and only waits for copies of its files. */
+  /** Whether the execution has succeeded and is only waiting for its files to be replicated. */
   isAwaitingCopies(fence: Fence): boolean {
     for (const session of this.#sessions.values())
       if (session.awaitingCopies.has(fence)) return true;
@@ -199,7 +209,10 @@ export class LeaderSessions {
     return this.#sessions.values();
   }
 
-  /** Keepalives come slower in a big cell, so sessions live longer (PROTOCOL §4). */
+  /**
+   * Returns the session TTL. It is longer in a large cell, where keepalives are less frequent. See
+   * docs/internals/leases.md.
+   */
   ttlMs(baseMs: number): number {
     return Math.max(baseMs, 5 * (this.#sessions.size / 250) * 1000);
   }

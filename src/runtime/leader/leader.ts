@@ -1,8 +1,7 @@
 /**
- * The work of a node while it leads, besides replication: sessions, planning, claims, results and
- * clients' requests. A Leader exists from the moment when the first entry of its term (the Noop) is
- * applied until the node steps down. What it knows beyond the log is lost then, and the next leader
- * finds it out anew.
+ * The leader's duties beyond replication: sessions, planning, claims, results and client requests.
+ * A `Leader` exists from when its term's no-op entry is applied until the node steps down. State
+ * that is not in the log is lost then, and the next leader rebuilds it.
  */
 import type { Fence, LogIndex, NodeId, RunNumber, SessionId } from '../../core/lib/ids.ts';
 import { ownFailure } from '../../core/cell/rules/outcome.ts';
@@ -39,7 +38,7 @@ function notEvaluated(): never {
 }
 
 export interface LeaderHooks {
-  /** Voters and where to reach them, for workers that lose this leader. */
+  /** Returns the members and their addresses, so that workers can find the next leader. */
   contacts(): readonly Contact[];
   readonly requests: Pick<CopyRequests, 'ask'>;
   readonly inventory: RepairInit['inventory'];
@@ -164,22 +163,24 @@ export class Leader {
     this.#repair.stop();
   }
 
-  /** How many retained files lack a second copy; undefined while members of an earlier version take part. */
+  /**
+   * How many retained files lack a second copy; undefined while any member runs an older version.
+   */
   get replication(): Replication | undefined {
     return this.#repair.replication;
   }
 
-  /** Nodes that get few modules or none, since those fail there. */
+  /** Returns the nodes that get few or no modules because modules keep failing on them. */
   failingNodes(): FailingNode[] {
     return this.planning.failingNodes();
   }
 
-  /** The level of the cell, which says what the log may hold. */
+  /** The cell's protocol level, which limits what the log may contain. */
   get level(): number {
     return this.#state.level;
   }
 
-  /** Whether a node works for the cell that is older than the cell's level, and so keeps no log. */
+  /** Whether any node with a session is below the cell's protocol level, and so stores no log. */
   get hasOlderWorker(): boolean {
     const { self, ports } = this.#context;
     for (const { nodeId: node } of this.#state.sessions.values()) {
@@ -292,7 +293,8 @@ export class Leader {
         const items = message.items.map((item) => judged(this.#state, item));
         this.#results.add(items, (verdicts) => {
           this.#copies.heardOf(message.items);
-          // The log of an execution that was stopped is kept without any event.
+          // The log of a stopped execution is recorded without an event, so notify the repair
+          // directly.
           for (const { run, module, outcome } of message.items)
             if (outcome.log !== undefined) this.#repair.changed(run, module);
           const nodes = verdicts.includes('needCopies') ? this.#copies.couldKeep(from) : [];
@@ -329,15 +331,15 @@ export class Leader {
   }
 
   #keepalive(from: NodeId, message: Extract<WorkMessage, { type: 'keepalive' }>): void {
-    // Without the planner lease there is no answer: the worker must not think that somebody watches
-    // over it (PROTOCOL §4).
+    // Do not reply without the planner lease, because a reply would extend the worker's lease. See
+    // docs/internals/leases.md.
     if (!this.#replica.mayPlan()) return;
     const session = this.sessions.get(message.session);
-    // The end of this session is on its way into the log. An answer would let the worker go on with
-    // exclusive modules that are about to be given to others.
+    // This session's expiry is being committed. A reply would let the worker continue exclusive
+    // modules that are about to be reassigned.
     if (session !== undefined && this.#expiring.has(session.id)) return;
-    // A member that was evicted while its session was open is told that the session is unknown. It
-    // asks for a new one, and hears then that it needs a new disk.
+    // Report the session of an evicted member as unknown. The node then requests a new session, and
+    // learns that it must reset its storage.
     const known =
       session !== undefined && session.node === from && !this.#replica.evicted(session.member);
     const stop = known ? this.#reconcile(session, message) : [];
@@ -367,8 +369,8 @@ export class Leader {
   }
 
   /**
-   * Compares what the worker executes with what it should by the log, and mends the difference.
-   * @returns fences that the worker should stop.
+   * Compares the worker's executions with its claims in the log, and corrects the differences.
+   * @returns The fences of the executions that the worker should stop.
    */
   #reconcile(
     session: SoftSession,
@@ -405,7 +407,7 @@ export class Leader {
     if (session === undefined) return;
     const record = this.#state.sessions.get(session.id);
     const claims = message.claims.filter((claim) => record?.claims.has(claim.fence));
-    // The worker waits for the specification of modules that are not its own any more.
+    // The worker is waiting for the specification of claims that it no longer holds, so stop them.
     if (message.needSpec && claims.length < message.claims.length) {
       this.#tellStop(
         session.id,
@@ -426,8 +428,8 @@ export class Leader {
         this.#assigner.specMissed(session, run);
       for (const claim of claims) {
         const module = record?.claims.get(claim.fence);
-        // Something that the module needs may be being made again. Then it cannot begin, and the
-        // next keepalive hands it back.
+        // If a dependency is being rebuilt, the module cannot start, and the next keepalive
+        // requeues it.
         if (module !== undefined && openNeeds(module) === 0)
           this.#assigner.assign(this.#state, session, module, claim.fence);
       }
@@ -442,12 +444,12 @@ export class Leader {
     });
   }
 
-  // ── Time ───────────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Timers ──
 
   #tick(): void {
     const now = this.#context.now();
-    // While this process did not run, messages of the workers were not read. Its own silence must
-    // not count as theirs.
+    // Workers' messages were not read while this process was paused, so that time must not count as
+    // their silence.
     const late = now - this.#tickedAt - this.#context.timing.keepaliveMs;
     if (late > 0) this.sessions.excuse(late);
     this.#tickedAt = now;
@@ -485,8 +487,8 @@ export class Leader {
   }
 
   /**
-   * Releases the claims of a node whose process seems to be gone. Only what may safely be executed
-   * twice goes to others at once.
+   * Releases the claims of a node whose process appears to be gone. Only modules that can safely
+   * run twice are reassigned immediately.
    */
   #releaseOf(session: SoftSession): void {
     session.released = true;
@@ -511,8 +513,7 @@ export class Leader {
     session.downSince ??= this.#context.now();
     session.specs.clear();
     this.#repair.peerDown(node);
-    // Whether the process is still there is asked at once, so that the answer is known when the
-    // grace time is over.
+    // Probe the process now, so that the result is known when the grace period ends.
     this.#computing.explains(this.#state, session);
   }
 
@@ -522,14 +523,14 @@ export class Leader {
   }
 
   /**
-   * Has others copy the files that only this node has, since it wants to leave.
-   * @returns how many modules still have their files on this node only.
+   * Replicates the files that exist only on a leaving node.
+   * @returns How many modules still have their files only on that node.
    */
   handOver(node: NodeId): number {
     return Math.max(this.#copies.handOver(node), this.#repair.handOver(node));
   }
 
-  /** Ends the session of a node that leaves. */
+  /** Ends the session of a leaving node. */
   endSession(node: NodeId): void {
     const session = this.sessions.ofNode(node);
     if (session !== undefined) this.#expire(session, 'left');
@@ -538,9 +539,9 @@ export class Leader {
   // ── Clients ────────────────────────────────────────────────────────────────────────────────────────────────────
 
   /**
-   * Proposes a client's command.
-   * @param done gets undefined when this node has stopped leading. Nobody knows then whether the
-   * command was recorded.
+   * Proposes a client's commands.
+   * @param done Receives undefined if this node lost leadership, in which case the commands may or
+   * may not have been committed.
    */
   command(commands: readonly Command[], done: (reply: Reply | undefined) => void): void {
     const [only] = commands;

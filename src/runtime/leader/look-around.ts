@@ -1,6 +1,6 @@
 /**
- * A machine that comes back and has the only vote looks first whether the other one has gone on without it: what it would give
- * away by its old log may be done there, or be under way.
+ * Delays scheduling after the only voter of a cell restarts, until it can see whether the standby
+ * took over. Work that its old log shows as pending may be finished or running on the other node.
  */
 import { mutant } from '../../core/lib/mutants.ts';
 import type { NodeContext } from '../context.ts';
@@ -17,11 +17,12 @@ export class LookAround {
     this.#replica = replica;
     const { seekMs, seekStepMs, stalledMs } = context.timing;
     const awayMs = context.ports.clock.wall() - replica.state.now;
-    // Away for long enough to be replaced: the network of a machine that was switched on may come after this process.
+    // If the node was down for long enough to be replaced, wait longer, because the network may
+    // come up after this process.
     this.#patienceMs = awayMs > stalledMs ? stalledMs : seekMs + seekStepMs;
   }
 
-  /** Whether work may be given away. */
+  /** Whether the wait is over and work may be assigned. */
   get isOver(): boolean {
     this.#isOver ||= this.#hasSeen();
     return this.#isOver;
@@ -33,7 +34,7 @@ export class LookAround {
     const others = config.standbys.length;
     if (config.voters.length > 1 || others === 0) return true;
     if (this.#context.now() - this.#context.startedAt >= this.#patienceMs) return true;
-    // Who keeps this log has no other one.
+    // A standby that acknowledges this log cannot have taken over with another one.
     return raft.progress().some(({ lastAckedSentAt }) => lastAckedSentAt > -Infinity);
   }
 }

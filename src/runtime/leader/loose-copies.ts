@@ -1,13 +1,12 @@
 /**
- * Has two nodes keep files that the log does not count as outputs: files and large bundles that
- * came with a run, which shall outlive the node that accepted it, and logs and checkpoints, which
- * shall outlive the node that executes the module. Nothing waits for these copies.
+ * Replicates files whose holders the Raft log does not track: files and large bundles submitted
+ * with a run, module logs and checkpoints. Each is stored on two nodes, so that it survives the
+ * node that accepted or produced it. Nothing waits for these copies.
  *
- * Which nodes keep them follows from the run or module and the nodes that are there, so a new
- * leader chooses the same. Everything is gone through again when a node goes, when a second one
- * comes, and by a new leader. That includes logs of runs that ended a short while ago, since the
- * last log of a run is as easily lost as any. It happens a few at a time, so that no heartbeat
- * waits for it.
+ * The two nodes depend only on the run or module and the available nodes, so a new leader chooses
+ * the same ones. All files are rescanned when a node is lost, when a second node joins and after an
+ * election. This includes the logs of recently finished runs, which are as easily lost as any. The
+ * scan is done in small steps, so that it does not delay heartbeats.
  */
 import { blobsOf, blobsOfOutcome, broughtFiles, type BlobRef } from '../../core/cell/spec/files.ts';
 import { logRefs } from '../../core/cell/state/blob-refs.ts';
@@ -41,17 +40,14 @@ export interface LooseCopiesInit {
   readonly state: () => CellState;
 }
 
-/** Files that two nodes shall have. */
+/** Files that two nodes should store. */
 interface Wanted {
   readonly what: 'brought' | 'logs' | 'checkpoint';
   readonly run: RunNumber;
-  /** Position of the module; -1 for files that came with the run. */
+  /** The module's index; -1 for files submitted with the run. */
   readonly module: number;
   readonly refs: readonly BlobRef[];
-  /**
-   * The node that has the files already, as far as is known; '' when it is not. It is one of the
-   * two.
-   */
+  /** The node that already has the files, and so is one of the two; '' if unknown. */
   readonly first: NodeId | '';
   readonly tries: number;
 }
@@ -59,17 +55,15 @@ interface Wanted {
 export class LooseCopies {
   readonly #init: LooseCopiesInit;
   readonly #routine: Routine;
-  /** Requests for copies that have no answer yet. Calling the function takes the request back. */
+  /** The cancel functions of the unanswered copy requests. */
   readonly #open = new Set<() => void>();
   #due: Wanted[] = [];
-  /**
-   * Copies that were asked for in vain, in the order in which they are due again (monotonic ms).
-   */
+  /** Failed copies, ordered by the time of their next attempt (monotonic ms). */
   #later: { readonly at: number; readonly wanted: Wanted }[] = [];
   #walk: Iterator<Wanted | undefined> | undefined;
   /**
-   * Nodes that went since the present walk over all runs began. The next walk looks at files that
-   * were there; `all`: at everything.
+   * Nodes lost since the current scan started. The next scan covers the files that they stored, or
+   * everything if this is `all`.
    */
   #again: Set<NodeId> | 'all' = new Set();
   #stopped = false;
@@ -90,8 +84,8 @@ export class LooseCopies {
   }
 
   /**
-   * A run was submitted. The node that accepted it has its files, but the log does not say which
-   * one that was, so two nodes are asked.
+   * Handles a new run. The accepting node has its files, but the log does not record which node
+   * that was, so two nodes are asked.
    */
   came(run: RunNumber): void {
     const { runs, finished } = this.#init.state();
@@ -99,7 +93,7 @@ export class LooseCopies {
     if (record !== undefined && !finished.has(run)) this.#add(broughtWith(record));
   }
 
-  /** An execution of the module has ended, and may have left a long log. */
+  /** Handles the end of an execution, which may have produced a long log. */
   ended(module: ModuleRecord): void {
     this.#add(logsOf(module));
   }
@@ -108,20 +102,19 @@ export class LooseCopies {
     this.#add(checkpointOf(module));
   }
 
-  /** Looks at everything again when a second node comes: what was stored before that has one copy only. */
+  /** Rescans everything when a second node joins, because earlier files have only one copy. */
   nodeCame(): void {
     if (this.#init.state().sessionOfNode.size <= COPIES) this.rebuild();
   }
 
-  /** Has the files that were on this node copied to another one. */
+  /** Schedules new copies of the files that a lost node stored. */
   nodeWent(node: NodeId): void {
     if (this.#again !== 'all') this.#again.add(node);
     this.#routine.wake();
   }
 
   /**
-   * Looks at everything again, for a new leader that does not know which copies the one before it
-   * has asked for.
+   * Rescans everything, because a new leader does not know which copies its predecessor requested.
    */
   rebuild(): void {
     this.#again = 'all';
@@ -135,7 +128,7 @@ export class LooseCopies {
     this.#routine.wake();
   }
 
-  /** @returns whether anything is left to do. */
+  /** Requests the next batch of copies. Returns whether any work remains. */
   #step(): boolean {
     const now = this.#init.context.now();
     while (this.#later[0] !== undefined && this.#later[0].at <= now)
@@ -172,8 +165,8 @@ export class LooseCopies {
   }
 
   /**
-   * Files that have to be looked at.
-   * @param gone nodes that are gone: only files that had a copy there are meant.
+   * Yields the files to check.
+   * @param gone The lost nodes. Only files that had a copy on one of them are yielded.
    */
   *#wantedOf(gone: ReadonlySet<NodeId> | 'all'): Generator<Wanted | undefined> {
     for (const wanted of everything(this.#init.state())) {
@@ -187,8 +180,8 @@ export class LooseCopies {
   }
 
   /**
-   * The two nodes that shall have these files.
-   * @param more nodes that count besides those that have a session.
+   * Returns the two nodes that should store these files.
+   * @param more Nodes to consider in addition to those with a session.
    */
   #nodesFor({ run, module, first }: Wanted, more: Iterable<NodeId> = []): NodeId[] {
     const nodes = new Set([...this.#init.state().sessionOfNode.keys(), ...more]);
@@ -199,8 +192,8 @@ export class LooseCopies {
 
   #ensure(given: Wanted): void {
     const { context, requests, state } = this.#init;
-    // After a first try in vain there may be a newer checkpoint, another log, or no such run any
-    // more.
+    // Before a retry, reload the files: the checkpoint or log may have changed, or the run may be
+    // gone.
     const wanted = given.tries === 0 ? given : asNow(state(), given);
     if (wanted === undefined || wanted.refs.length === 0) return;
     let ends = 0;
@@ -236,13 +229,14 @@ export class LooseCopies {
 }
 
 /**
- * Everything that two nodes shall have. It also gives undefined now and then, so that whoever goes
- * through it can count its steps.
+ * Yields all files that need two copies. It yields undefined for skipped runs, so that the caller
+ * can count its steps.
  */
 function* everything(state: CellState): Generator<Wanted | undefined> {
   for (const run of state.runs.values()) {
     const isOver = state.finished.has(run.number);
-    // Once the repair is active it looks after finished runs, and it evicts nothing to do so.
+    // Once background repair is active, it handles finished runs, and does so without evicting
+    // anything.
     if (isOver && (state.level >= INVENTORY_LEVEL || run.finishedAt < state.now - LOGS_SETTLE_MS)) {
       yield undefined;
       continue;
@@ -275,7 +269,7 @@ function broughtWith({ number, spec }: RunRecord): Wanted {
   };
 }
 
-/** Long logs of a module, and what it left when it failed. Most modules have neither. */
+/** Returns a module's long logs, and its artifacts if it failed. Most modules have neither. */
 function logsOf(module: ModuleRecord): Wanted {
   return {
     what: 'logs',
@@ -290,7 +284,7 @@ function logsOf(module: ModuleRecord): Wanted {
   };
 }
 
-/** The checkpoint that the next execution of this module would go on from. */
+/** Returns the checkpoint that the module's next execution would resume from. */
 function checkpointOf(module: ModuleRecord): Wanted {
   const { checkpoint, nodeId } = module;
   return {

@@ -1,18 +1,16 @@
-/** Which sessions may be given work, as the leader tells its planner. */
+/** Selects the sessions that the planner may assign work to. */
 import type { NodeId } from '../../core/lib/ids.ts';
 import type { PlannableSession } from '../../core/plan/planner.ts';
 import type { LeaderSessions } from './leader-sessions.ts';
 
-/**
- * Load averages of one minute that differ by less, per core, do not tell which node is quieter now.
- */
+/** Per-core one-minute load averages that differ by less than this are treated as equal. */
 const LOAD_STEP = 0.5;
 
 /**
- * Sessions that are alive and want work. Among nodes that are equally free and about equally loaded
- * the leader's own comes first: neither the claim nor the result costs a message there, so a module
- * that everything waits for is done sooner.
- * @param heardAfter a node that was not heard after this time keeps its claims and gets no new
+ * Returns the live sessions that accept work. Among nodes with equal free capacity and similar
+ * load, the leader is preferred: its claims and results need no network messages, so modules on the
+ * critical path finish sooner.
+ * @param heardAfter A node that has been silent since this time keeps its claims but gets no new
  * ones.
  */
 export function plannable(
@@ -38,8 +36,8 @@ export function plannable(
 }
 
 /**
- * Rounds a speed to steps of an eighth to a quarter. Two nodes on one network are equally fast,
- * whatever their last transfers say.
+ * Rounds a transfer rate to steps of an eighth to a quarter of its value, so that nodes on the same
+ * network compare as equal despite measurement noise.
  */
 export function coarse(bytesPerSecond: number): number {
   if (bytesPerSecond <= 0) return 0;

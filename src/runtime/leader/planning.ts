@@ -1,6 +1,7 @@
 /**
- * Decides as the leader which ready modules are claimed for which nodes, and sends granted claims to them. The planner
- * (`src/core/plan`) chooses; this class says when, proposes its claims for the log, and tells it what became of them.
+ * Drives scheduling on the leader. The planner (`src/core/plan`) chooses a node for each ready
+ * module. This class decides when to plan, proposes the claims, reports their outcome to the
+ * planner and sends granted claims to their nodes.
  */
 import { openNeeds } from '../../core/cell/state/accessors.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
@@ -19,7 +20,10 @@ import type { LeaderSessions } from './leader-sessions.ts';
 import { LookAround } from './look-around.ts';
 import { plannable } from './plannable.ts';
 
-/** Claims in one ClaimBatch entry: about 12 bytes each, far below the entry limit. */
+/**
+ * The maximum number of claims in one log entry. At about 12 bytes each, this is far below the
+ * entry size limit.
+ */
 const CLAIMS_PER_ENTRY = 2048;
 
 export interface PlanningInit {
@@ -35,7 +39,10 @@ export class Planning {
   readonly #lookAround: LookAround;
   #isDue = false;
   #slicing = false;
-  /** The log's time at which a module may become ready by itself, such as one that waits for its retry. */
+  /**
+   * The log time at which a module next becomes ready without an event, for example when a retry is
+   * due.
+   */
   #wakeAt = Infinity;
   #stopped = false;
 
@@ -61,23 +68,26 @@ export class Planning {
     this.planSoon();
   }
 
-  /** Plans with results that are on their way into the log, so that what they make possible is claimed right behind them. */
+  /**
+   * Plans with results that are proposed but not yet committed, so that the claims they unblock
+   * follow them directly in the log.
+   */
   foresee(items: readonly ResultItem[]): void {
     this.#planner.foresee(this.#state, items);
     this.#plan();
   }
 
-  /** These results were applied, or never will be. */
+  /** Informs the planner that these results have been applied or never will be. */
   heardOf(items: readonly ResultItem[]): void {
     this.#planner.heardOf(this.#state, items);
   }
 
-  /** @param stamp the log's time now. */
+  /** @param stamp The current log time. */
   tick(stamp: number): void {
     if (stamp >= this.#wakeAt || !this.#lookAround.isOver) this.planSoon();
   }
 
-  /** Claims the first modules of a run that is on its way into the log, as its entry `index`. */
+  /** Claims the first modules of a run whose submission is being appended at `index`. */
   planFirst(submit: Extract<Command, { type: 'submit' }>, index: LogIndex): void {
     if (!this.#lookAround.isOver) return;
     this.#proposeClaims(
@@ -87,7 +97,7 @@ export class Planning {
     );
   }
 
-  /** Plans when the present turn is over, once for everything that it changes. */
+  /** Schedules one planning pass for the end of the current turn. */
   planSoon(): void {
     if (this.#isDue || this.#stopped) return;
     this.#isDue = true;
@@ -97,14 +107,14 @@ export class Planning {
     });
   }
 
-  /** Sessions that can be given work now. */
+  /** Returns the sessions that can be assigned work now. */
   plannable(): PlannableSession[] {
     const heardAfter =
       this.#init.context.now() - this.#init.sessions.ttlMs(this.#init.context.timing.sessionTtlMs);
     return plannable(this.#init.sessions, this.#init.context.self, heardAfter);
   }
 
-  /** Nodes that get few modules or none, since those fail there. */
+  /** Returns the nodes that get few or no modules because modules keep failing on them. */
   failingNodes(): FailingNode[] {
     return this.#planner.failingNodes(this.#init.replica.stamp());
   }
@@ -129,7 +139,7 @@ export class Planning {
     this.#wakeAt = this.#planner.nextWakeAt(now);
   }
 
-  /** Sessions without the failing nodes, for the simulator's checkers. */
+  /** Returns the plannable sessions without the failing nodes, for the simulator's checkers. */
   #wellPlannable(): PlannableSession[] {
     const failing = new Set(this.failingNodes().map(({ nodeId }) => nodeId));
     return this.plannable().filter(
@@ -155,8 +165,8 @@ export class Planning {
   }
 
   /**
-   * Goes on in the next turn when the planner has not finished a large graph, so that heartbeats
-   * and results pass between two slices.
+   * Continues in the next turn if the planner has not finished a large graph, so that heartbeats
+   * and results are handled between slices.
    */
   #maybeSlice(): void {
     if (!this.#planner.busy || this.#slicing) return;
@@ -171,13 +181,13 @@ export class Planning {
     this.#planner.settled(this.#state, claims);
     if (answer === undefined || answer.reply.type !== 'claims' || this.#stopped) return;
     this.#assign(claims, answer.reply.fences);
-    // A claim was refused because the state had changed since it was planned, so the plan is made anew.
+    // A claim was rejected because the state changed after planning, so plan again.
     if (answer.reply.fences.includes(0)) this.planSoon();
   }
 
   /**
-   * Sends granted claims to their nodes. With two machines the commit may come late, and the claim
-   * can have ended by then, for example because it was cancelled.
+   * Sends granted claims to their nodes. In a two-node cluster the commit can be reported late, so
+   * a claim may already have ended, for example by cancellation.
    */
   #assign(claims: readonly ClaimItem[], fences: readonly Fence[]): void {
     for (const [position, claim] of claims.entries()) {
@@ -196,8 +206,8 @@ export class Planning {
   }
 
   /**
-   * Sends claims before they are granted, under the fences that they will have. Only a test switches this on, and it cannot
-   * do it from outside: `#assign` would find that an early answer is not true yet.
+   * Sends claims before they are granted, with the fences that they will get. Only a mutation test
+   * enables this. It cannot be injected from outside, because `#assign` checks the state.
    */
   #assignUnclaimed(claims: readonly ClaimItem[]): void {
     for (const [position, { session: id, run, module: index }] of claims.entries()) {

@@ -1,4 +1,4 @@
-/** Compares the claims that a worker says it has with those that it has by the log. */
+/** Compares the executions that a worker reports with its claims in the log. */
 import type { Fence, NodeId } from '../../core/lib/ids.ts';
 import { openNeeds, specOf } from '../../core/cell/state/accessors.ts';
 import { isLeftToOthers } from '../../core/cell/state/remote-executions.ts';
@@ -14,20 +14,20 @@ type Keepalive = Extract<WorkMessage, { type: 'keepalive' }>;
 
 export interface Reconciled {
   /**
-   * Claims that the worker does not know of, and that have to be sent again: the Assign was lost,
-   * or the leader died before it sent one.
+   * Claims that the worker does not have and that must be resent, because the message was lost or
+   * the previous leader failed before sending it.
    */
   readonly assign: ReadonlyArray<{ readonly module: ModuleRecord; readonly fence: Fence }>;
   /**
-   * Claims that the worker does not know of and that cannot begin: something that they need is being
-   * made again, or another cell may execute them.
+   * Claims that the worker does not have and that cannot start, because a dependency is being
+   * rebuilt or another cell may be running the module.
    */
   readonly late: readonly RunningClaim[];
   /** Executions that the worker should stop. */
   readonly stop: readonly Fence[];
 }
 
-/** @param before a claim that was sent after this moment (monotonic ms) may still be on its way. */
+/** @param before Claims sent after this time (monotonic ms) may still be in transit. */
 export function reconcile(
   state: CellState,
   session: SoftSession,
@@ -42,17 +42,17 @@ export function reconcile(
     if (record.claims.has(fence)) continue;
     const current = state.runs.get(run)?.modules[module];
     if (current === undefined || current.finishedAt !== 0) stop.push(fence);
-    // An execution whose claim was lost may still deliver a result that counts, so it goes on. An
-    // exclusive module must not be executed twice at a time, so it is stopped, unless it has ended
-    // and nobody else has begun.
+    // An execution that lost its claim may still deliver a valid result, so it continues. An
+    // exclusive module must never run twice at once, so it is stopped, unless it has already ended
+    // and has not been reassigned.
     else if (
       isExclusive(specOf(current)) &&
       (current.fence !== fence || !awaitingCopies.includes(fence))
     )
       stop.push(fence);
   }
-  // The worker may not have heard the Stop, so it is told again. It answers also for executions
-  // that it does not have, and that frees the limits that they hold.
+  // Repeat the stop, because the worker may have missed it. The worker also acknowledges executions
+  // that it does not have, which frees their limits.
   for (const ending of state.ending.values())
     if (ending.session === session.id && !reported.has(ending.fence)) stop.push(ending.fence);
   for (const [fence, sentAt] of session.assigned)
@@ -69,8 +69,8 @@ export function reconcile(
 }
 
 /**
- * Claims of this worker that can give back their room, since they only wait for copies of their
- * files. Claims that need no second copy are left out: they are over in a moment.
+ * Returns the worker's claims whose resources can be freed because they are only waiting for
+ * replication. Claims that need no second copy are skipped, since they are about to end.
  */
 export function waitingForCopies(
   state: CellState,
@@ -86,7 +86,7 @@ export function waitingForCopies(
   return freeable(state, record, waiting);
 }
 
-/** Whether this very fence was given to another node. */
+/** Whether this fence was assigned to a node other than `from`. */
 export function isOfAnother(
   state: CellState,
   from: NodeId,

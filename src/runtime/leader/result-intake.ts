@@ -1,24 +1,30 @@
 /**
- * Results on the leader: all that arrive in one turn share one log entry, and each sender gets its own verdicts back.
+ * Batches results on the leader. All results that arrive in one turn share a log entry, and each
+ * sender receives its own verdicts.
  */
 import type { ResultItem, ResultVerdict } from '../../core/cell/spec/types.ts';
 import type { NodeContext } from '../context.ts';
 import type { Replica } from '../member/replica.ts';
 
-/** Results in one entry, and a bound on their text; a single message of a worker always fits. */
+/**
+ * The limits on the number and size of the results in one entry. A single worker message always
+ * fits.
+ */
 const ITEMS_PER_ENTRY = 2048;
 const TEXT_PER_ENTRY = 160 * 1024;
 
-/** `[]`: the results were not recorded here and have to be sent again. */
+/**
+ * Receives a verdict for each result, or `[]` if the results were not recorded and must be resent.
+ */
 type VerdictsDone = (verdicts: readonly ResultVerdict[]) => void;
 
 export interface ResultHooks {
   /**
-   * Called when results are on their way into the log. Whatever they make possible may be proposed
-   * right behind them, in the same turn.
+   * Called when results have been proposed. The claims that they unblock can be proposed right
+   * after them, in the same turn.
    */
   proposed(items: readonly ResultItem[]): void;
-  /** Called when the results were applied, or never will be. */
+  /** Called when the results have been applied, or never will be. */
   settled(items: readonly ResultItem[]): void;
 }
 
@@ -100,16 +106,18 @@ function inBatches(queue: readonly Queued[]): Queued[][] {
   return batches;
 }
 
-/** Encoded size of a result without text: numbers, an inputs hash, the heads of lists. */
+/** The encoded size of a result without its text: numbers, the inputs hash and list headers. */
 const ITEM_BYTES = 128;
 
 /**
- * Most bytes that the reference to the files of one output takes in a result: a digest, the longest
- * name, sizes.
+ * An upper bound on the encoded size of the reference to one output's files: a digest, the longest
+ * name and sizes.
  */
 const FILES_BYTES = 800;
 
-/** Upper estimate of the encoded size of a result: a UTF-16 unit takes at most three bytes. */
+/**
+ * Returns an upper bound on the encoded size of a result. A UTF-16 unit takes at most three bytes.
+ */
 export function sizeOf(item: ResultItem): number {
   const { values, tail, error, digests } = item.outcome;
   let length =

@@ -1,6 +1,6 @@
 /**
- * Removes finished runs from the log's state when they are too old or too many, so that the state
- * stays small.
+ * Removes finished runs from the replicated state when they are too old or too numerous, so that
+ * the state stays small.
  */
 import { retirable } from '../../core/cell/rules/retention.ts';
 import type { Replica } from '../member/replica.ts';
@@ -16,7 +16,7 @@ export class Retirement {
     this.#replica = replica;
   }
 
-  /** @param now monotonic ms. */
+  /** @param now Monotonic ms. */
   tick(now: number): void {
     if (now < this.#retireAt) return;
     this.#retireAt = now + RETIRE_EVERY_MS;

@@ -1,5 +1,5 @@
 /**
- * Ends ready modules with cached results. They need no execution, so they do not wait for a free
+ * Completes ready modules from cached results. They do not run, so they do not wait for a free
  * slot.
  */
 import { reusable } from '../../core/cell/rules/cache.ts';
@@ -11,7 +11,10 @@ import {
 } from '../../core/cell/state/state.ts';
 import type { CellEvent, ClaimItem } from '../../core/cell/spec/types.ts';
 
-/** Modules in one log entry: about 12 bytes each, far below the limit of an entry. */
+/**
+ * The maximum number of modules in one log entry. At about 12 bytes each, this is far below the
+ * entry size limit.
+ */
 const ITEMS_PER_ENTRY = 2048;
 
 export class Reuse {
@@ -21,7 +24,7 @@ export class Reuse {
     this.#propose = propose;
   }
 
-  /** Looks at all ready modules once, since an earlier leader may not have got to them. */
+  /** Checks all ready modules once, because the previous leader may not have processed them. */
   rebuild(state: CellState): void {
     for (const run of state.runs.values())
       if (!isRunFinal(run.phase)) this.#take(state, run.modules);

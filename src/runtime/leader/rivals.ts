@@ -9,14 +9,14 @@ import { mutant } from '../../core/lib/mutants.ts';
 import type { NodeContext } from '../context.ts';
 import type { Replica } from '../member/replica.ts';
 
-/** Between two tries to make sure that a machine is off. */
+/** The interval between runs of the fence command for the same node. */
 const FENCE_AGAIN_MS = 60_000;
 
 export class Rivals {
   readonly #context: NodeContext;
   readonly #replica: Replica;
   readonly #silentSince = new Map<CellId, number>();
-  /** When it was last tried to make sure that a machine is off. */
+  /** When the fence command was last run for each node. */
   readonly #fencedAt = new Map<NodeId, number>();
   #stopped = false;
 
@@ -54,7 +54,7 @@ export class Rivals {
     const { ensureOff, transport } = this.#context.ports;
     const before = this.#fencedAt.get(nodeId) ?? -Infinity;
     if (ensureOff === undefined || now - before < FENCE_AGAIN_MS) return;
-    // It is there, and comes over by itself.
+    // A connected node needs no fencing, because it will join this cell by itself.
     if (transport.isConnected(nodeId)) return;
     this.#fencedAt.set(nodeId, now);
     const name = this.#replica.state.nodeNames.get(nodeId) ?? nodeId;

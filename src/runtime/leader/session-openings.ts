@@ -1,6 +1,6 @@
 /**
- * Opens sessions for nodes that ask for one. A request is repeated until it is answered, and still
- * becomes a single log entry.
+ * Opens sessions for the nodes that request one. A node repeats its request until it gets a reply,
+ * but only one log entry is appended.
  */
 import { nodeOfMember, type MemberId, type NodeId, type SessionId } from '../../core/lib/ids.ts';
 import { nodeCapabilities } from '../../records/capabilities.ts';
@@ -15,10 +15,7 @@ import type { Replica } from '../member/replica.ts';
 
 type SessionOpen = Extract<WorkMessage, { type: 'sessionOpen' }>;
 
-/**
- * A session whose entry is on its way into the log, with the ids of all requests that are answered
- * when it is applied.
- */
+/** A session that is being committed, with the IDs of all requests to answer once it is applied. */
 interface Opening {
   readonly bootId: string;
   readonly member: MemberId | '';
@@ -33,9 +30,9 @@ export interface SessionOpeningsInit {
   readonly replica: Replica;
   readonly sessions: LeaderSessions;
   hint(): LeaderHint;
-  /** Whether the end of this session is on its way into the log. */
+  /** Whether this session's expiry is being committed. */
   givenUp(session: SoftSession): boolean;
-  /** Told that the node is alive, and where it can be reached. */
+  /** Records that the node is alive, and its addresses. */
   heard(session: SoftSession, addresses: readonly string[]): void;
 }
 
@@ -68,11 +65,10 @@ export class SessionOpenings {
       !isSame(record.capabilities.tools, capabilities.tools)
     )
       return false;
-    // The answer is worth as much to a worker as an answered keepalive, so it is given under the
-    // same conditions.
+    // This reply extends the worker's lease like a keepalive reply, so the same conditions apply.
     if (!replica.mayPlan() || this.#init.givenUp(present)) return true;
-    // The worker may have dropped claims that came while it did not know of its session. The next
-    // keepalive tells which, and they are sent again.
+    // The worker may have dropped claims that arrived before it knew its session. The next
+    // keepalive reveals them, and they are resent.
     present.assigned.clear();
     this.#init.heard(present, addresses);
     this.#answer(from, id, present.id, '');
@@ -118,7 +114,10 @@ export class SessionOpenings {
     });
   }
 
-  /** Somebody said that it was off, and others may have done meanwhile what it was at. */
+  /**
+   * Logs an error if the node was confirmed to be off, because its exclusive modules may have been
+   * run elsewhere since.
+   */
   #alarm(from: NodeId, name: string): void {
     const { replica, context } = this.#init;
     for (const { vouched } of replica.state.kin.rivals.values()) {
@@ -147,7 +146,7 @@ export class SessionOpenings {
   }
 }
 
-/** Whether a node still has the same programs: they are installed and removed while it runs. */
+/** Whether a node's tools are unchanged. Tools can be installed and removed while it runs. */
 function isSame(a: Tools, b: Tools): boolean {
   return jsonText(a) === jsonText(b);
 }

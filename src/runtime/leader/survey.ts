@@ -1,4 +1,7 @@
-/** What the leader tells all workers in its answers to keepalives: which programs runs require, and what most clocks show. */
+/**
+ * Computes the cluster-wide data in the leader's keepalive replies: the tools that runs require,
+ * and the majority's wall time.
+ */
 import type { WantedTool } from '../../core/lib/wanted-tool.ts';
 import type { NodeContext } from '../context.ts';
 import type { Replica } from '../member/replica.ts';
@@ -23,14 +26,14 @@ export class Survey {
     this.#sessions = sessions;
   }
 
-  /** A new run may require other programs, so they are worked out anew for the next answer. */
+  /** Invalidates the cached tools, because a new run may require others. */
   submitted(): void {
     this.#toolsAt = 0;
   }
 
   /**
-   * Programs that live runs require. They are worked out once a second at most, since there may be
-   * thousands of runs.
+   * Returns the tools that unfinished runs require. They are recomputed at most once a second,
+   * because there may be thousands of runs.
    */
   tools(): readonly WantedTool[] {
     const now = this.#context.now();
@@ -41,8 +44,8 @@ export class Survey {
   }
 
   /**
-   * The time that most clocks of the cluster show. It is worked out once a second at most, since
-   * there may be thousands of nodes.
+   * Returns the time that most of the cluster's clocks show. It is recomputed at most once a
+   * second, because there may be thousands of nodes.
    */
   clocks(): { readonly wall: number; readonly agreeing: number; readonly asked: number } {
     const now = this.#context.now();

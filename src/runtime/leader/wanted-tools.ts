@@ -1,4 +1,6 @@
-/** Programs that live runs require. Nodes are told of them and look whether they have them. */
+/**
+ * Collects the tools that unfinished runs require, so that nodes can check whether they have them.
+ */
 import { isRunFinal, type CellState } from '../../core/cell/state/state.ts';
 import { requiresOf } from '../../core/cell/spec/foreach-spec.ts';
 import { isOwnTool } from '../../core/cell/spec/builtin-tools.ts';
@@ -7,8 +9,8 @@ import type { WantedTool } from '../../core/lib/wanted-tool.ts';
 import { WANTED_TOOLS_MAX } from '../../protocol/limits.ts';
 
 /**
- * The programs that the modules of a run require, by their list, which never changes. The value
- * tells whether some module needs the version.
+ * Caches the tools required by a run's immutable module list. The value is true if any module needs
+ * the tool's version.
  */
 const toolsByModules = new WeakMap<readonly ModuleSpec[], ReadonlyMap<string, boolean>>();
 
@@ -30,10 +32,10 @@ function toolsOf(modules: readonly ModuleSpec[]): ReadonlyMap<string, boolean> {
   const tools = new Map<string, boolean>();
   for (const module of modules)
     for (const [name, range] of requiresOf(module).flatMap(({ tools: all }) => Object.entries(all)))
-      // What Skein itself can do does not change while a node runs.
+      // Skein's built-in capabilities do not change while a node runs.
       if (!isOwnTool(name))
-        // A cached result may only stand for one that the same version would give, so the version
-        // is needed.
+        // A cached result is valid only for the same tool version, so cached modules need the
+        // version too.
         tools.set(name, range !== '*' || module.cache === true || tools.get(name) === true);
   toolsByModules.set(modules, tools);
   return tools;

@@ -1,11 +1,17 @@
-/** Questions to nodes about what they execute, each answered once: by a piece, or by nothing when no answer came. */
+/**
+ * Requests log output from the node that runs a module. Each request completes exactly once, with a
+ * piece of the log or with undefined if there was no response.
+ */
 import type { Fence, NodeId } from '../../core/lib/ids.ts';
 import type { Timer } from '../../ports/clock.ts';
 import type { BlobMessage } from '../../protocol/blob-codec.ts';
 import type { NodeContext } from '../context.ts';
 import { LOG_ANSWER_MS } from './limits.ts';
 
-/** `over`: it is not executed there (any more). */
+/**
+ * A piece of a running execution's log. `over` means that the execution is not running on that
+ * node.
+ */
 export type LogAnswer = Pick<
   Extract<BlobMessage, { type: 'logPiece' }>,
   'over' | 'offset' | 'bytes'
@@ -27,7 +33,11 @@ export class LogAsks {
     this.#nextId = context.firstId();
   }
 
-  /** @param wait for more, if there is none now. @returns takes the question back. */
+  /**
+   * Requests the log from `offset`.
+   * @param wait Whether the node should wait for more output if there is none yet.
+   * @returns A function that cancels the request.
+   */
   ask(
     node: NodeId,
     fence: Fence,

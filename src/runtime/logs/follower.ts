@@ -1,11 +1,12 @@
 /**
- * What a module prints, execution by execution, wherever it is executed: a step at a time, as the reader asks for the
- * next one, so that nothing piles up. From a running execution it is read at its node, by place, so that a cut or a
- * reader that comes back loses nothing; from one that ended, from the blob or the tail that is recorded.
+ * Streams a module's log, one execution after another, wherever the module runs. It reads only when
+ * the consumer asks for the next event, so nothing is buffered. A running execution is read from
+ * its node by offset, so a disconnect or a resuming reader loses nothing. A finished one is read
+ * from its recorded blob or tail.
  *
- *     (look at the state) → running: pieces from its node, until it is over → look again
- *                         → ended: parts of blob or tail, → look again
- *                         → none: the end, or wait and look again
+ *     query the state → running: read from its node until it ends → query again
+ *                     → ended: read the blob or tail → query again
+ *                     → none: end the stream, or wait and query again
  */
 import { cutMark } from '../../core/lib/log-mark.ts';
 import type { Fence } from '../../core/lib/ids.ts';
@@ -24,15 +25,21 @@ export interface FollowerInit {
   readonly asks: LogAsks;
   readonly look: (done: (error: Error | undefined, logs?: ModuleLogs) => void) => void;
   readonly readBlob: ReadLogBlob;
-  /** Goes on until the module is final; else what is there now is all. */
+  /** Whether to continue until the module finishes, instead of stopping at the current end. */
   readonly follow: boolean;
-  /** Only this attempt; 0 = all. */
+  /** The only attempt to read; 0 for all. */
   readonly attempt: number;
-  /** What came before is known to the reader. */
+  /** The position to resume from. */
   readonly after: LogPosition | undefined;
-  /** Nothing from this place on is wanted. Not with `follow`. @default the end */
+  /**
+   * The position to stop at, exclusive. Cannot be combined with `follow`.
+   * @default the end
+   */
   readonly before?: LogPosition | undefined;
-  /** Of what is there already only so many lines are wanted, the last ones. @default all */
+  /**
+   * The number of lines to return from the end of the existing output.
+   * @default all
+   */
   readonly tail?: number | undefined;
 }
 
@@ -43,14 +50,14 @@ export class LogFollower {
   readonly #shown = new Set<Fence>();
   #current: ExecutionLog | undefined;
   #offset = 0;
-  /** Where to begin; undefined = at the beginning. */
+  /** The position to start from; undefined for the beginning. */
   #after: LogPosition | undefined;
-  /** The last lines are looked for first. */
+  /** Whether the start position is known. With `tail`, it must be searched for first. */
   #isPlaced: boolean;
   #next: Next | undefined;
   #againMs = LOG_AGAIN_MS;
   #idleTold = false;
-  /** The execution that is followed is over, and not recorded. */
+  /** Since when the followed execution has been over without being recorded. */
   #missingSince: number | undefined;
   #ended = false;
   #cancel: (() => void) | undefined;
@@ -62,13 +69,14 @@ export class LogFollower {
     this.#isPlaced = init.tail === undefined;
   }
 
-  /** Calls back once, later: with an event, or with neither after the end. */
+  /** Calls back once, asynchronously, with the next event, or with no arguments after the end. */
   next(done: Next): void {
     const { context } = this.#init;
     const stopping = (): void => this.#fail(new SkeinError('NODE_STOPPING', 'the node stops'));
     this.#next = done;
     if (context.stopped) return stopping();
-    // Its timers and answers die with the node, and whoever waits for the next event is to hear of it.
+    // Timers and requests are dropped when the node stops, so the waiting consumer must be
+    // notified.
     this.#forgetStop ??= context.onStop(stopping);
     context.defer(() => this.#step());
   }
@@ -107,7 +115,7 @@ export class LogFollower {
     else this.#look();
   }
 
-  // ── Which execution ────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Choosing the execution ──
 
   #look(): void {
     this.#init.look((error, logs) => {
@@ -131,7 +139,7 @@ export class LogFollower {
     this.#idle();
   }
 
-  /** Finds where the last lines begin, and goes on from there. */
+  /** Finds where the last lines start, and continues from there. */
   #place(logs: ModuleLogs): void {
     const { asks, readBlob, before, tail = 0 } = this.#init;
     const executions = logs.executions.filter((execution) => this.#wants(execution));
@@ -139,7 +147,7 @@ export class LogFollower {
       wanted: () => this.#next !== undefined,
       done: (start) => {
         if (start instanceof Error) return this.#fail(start);
-        // It ended meanwhile, and will be recorded in a moment.
+        // An execution ended in the meantime and will be recorded shortly.
         if (start === 'over') return this.#later();
         this.#isPlaced = true;
         this.#after = laterOf(start, this.#after);
@@ -169,7 +177,7 @@ export class LogFollower {
     this.#idleTold = false;
     this.#missingSince = undefined;
     this.#offset = after?.fence === fence ? after.offset : 0;
-    // Whoever goes on after a place was told before.
+    // A resuming reader has already received this execution's header event.
     if (this.#offset > 0 && this.#init.tail === undefined) return this.#step();
     this.#give({
       type: 'execution',
@@ -183,19 +191,26 @@ export class LogFollower {
     });
   }
 
-  /** It is over where it ran, or cannot be heard: what the state says of it now. */
+  /**
+   * Continues with the followed execution's current state, after its node reported it as over or
+   * did not respond.
+   */
   #goesOn(followed: ExecutionLog, logs: ModuleLogs): void {
     const now = logs.executions.find(({ fence }) => fence === followed.fence);
     if (now === undefined) return this.#unrecorded(followed, logs);
     if (now.state === 'lost') return this.#lost(now, 'node');
     this.#current = now;
     if (now.state === 'ended') this.#step();
-    // Not begun yet, or not recorded yet, or not known to be lost.
+    // The execution has not started, its result is not recorded yet, or its loss has not been
+    // detected yet.
     else if (this.#init.follow) this.#later();
     else this.#idle();
   }
 
-  /** Stopped: what it printed is recorded in a moment, unless another execution has taken its place. */
+  /**
+   * Handles a stopped execution that is absent from the state. Its log is recorded shortly, unless
+   * another execution has replaced it.
+   */
   #unrecorded(followed: ExecutionLog, { phase, executions }: ModuleLogs): void {
     const at = this.#init.context.now();
     this.#missingSince ??= at;
@@ -217,9 +232,12 @@ export class LogFollower {
     this.#give({ type: 'lost', fence, attempt, node, why });
   }
 
-  // ── One that runs ──────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Running executions ──
 
-  /** Until the reader was told that there is no more now, there is no waiting for more. */
+  /**
+   * Requests the next piece. The request waits for new output only after the reader has received
+   * `idle`.
+   */
   #ask(): void {
     const { nodeId, fence } = this.#current!;
     const askedAt = this.#init.context.now();
@@ -240,12 +258,12 @@ export class LogFollower {
     const whole = answer.bytes.subarray(0, wholeCharacters(answer.bytes));
     if (answer.offset === this.#offset && whole.byteLength > 0)
       this.#part(this.#offset + whole.byteLength, whole);
-    // It waited there for more; one that has no room for questions answers at once.
+    // Ask again at once only if the node actually waited. An overloaded node responds immediately.
     else if (this.#idleTold && tookMs >= LOG_AGAIN_MS) this.#ask();
     else this.#idle();
   }
 
-  /** Nothing more now: said once, then waited for. */
+  /** Handles the lack of new output: emits `idle` once, then polls. */
   #idle(): void {
     if (!this.#init.follow && this.#current !== undefined) return this.#finished();
     if (this.#idleTold) return this.#later();
@@ -259,7 +277,7 @@ export class LogFollower {
     this.#againMs = Math.min(LOG_AGAIN_MAX_MS, 2 * this.#againMs);
   }
 
-  // ── One that ended ─────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Finished executions ──
 
   #read(): void {
     const { log, tail } = this.#current!;
@@ -275,13 +293,13 @@ export class LogFollower {
         return this.#fail(error ?? new Error(`${log.cid} ends too soon`));
       if (place.isMark) return this.#part(log.cutAt + log.cut, bytes);
       const isLast = place.from + bytes.byteLength === log.size;
-      // Of half a character before a cut there is no more.
+      // A partial character just before a truncation is never completed, so emit it as it is.
       const whole = (isLast ? 0 : wholeCharacters(bytes)) || bytes.byteLength;
       this.#part(this.#offset + whole, bytes.subarray(0, whole));
     });
   }
 
-  /** No more is wanted. */
+  /** Whether the `before` position has been reached. */
   #isAtEnd(): boolean {
     const { before } = this.#init;
     return before?.fence === this.#current?.fence && this.#offset >= (before?.offset ?? Infinity);
@@ -300,7 +318,7 @@ export class LogFollower {
     const end = before?.fence === fence ? Math.min(next, before.offset) : next;
     this.#offset = end;
     this.#againMs = LOG_AGAIN_MS;
-    // A mark stands for more than its length: it is given whole.
+    // A truncation marker covers more offsets than its length, so it is never shortened.
     const part = next - offset === bytes.byteLength ? bytes.subarray(0, end - offset) : bytes;
     this.#give({ type: 'output', fence, attempt, offset, next: end, bytes: part });
   }

@@ -1,7 +1,7 @@
 /**
- * Where the last lines begin of what a module has printed so far. It is looked for from the end, so that it costs the same
- * in a long log as in a short one. An execution that runs does not say how much it has printed: that is found by asking for
- * pieces, in steps that grow until there is nothing, and then halve.
+ * Finds where the last lines of a module's log start. It searches from the end, so a long log costs
+ * no more than a short one. A running execution does not report its log size, so the size is found
+ * by exponential and then binary search.
  */
 import type { LogPosition } from '../api.ts';
 import { attempt, wait, type Flow } from '../flow.ts';
@@ -25,11 +25,14 @@ export interface LastLinesInit {
   readonly readBlob: ReadLogBlob;
   readonly executions: readonly ExecutionLog[];
   readonly lines: number;
-  /** Of what stands before this place; undefined = of all. */
+  /** Only lines before this position count; undefined for the whole log. */
   readonly before: LogPosition | undefined;
 }
 
-/** @returns `over` when an execution ended meanwhile: then there is more to be known of it. */
+/**
+ * Returns the position of the first of the last lines, or `over` if an execution ended meanwhile
+ * and must be queried again.
+ */
 export function* lastLines(init: LastLinesInit): Flow<LogPosition | 'over' | Error> {
   const { executions, before } = init;
   let start: LogPosition = before ?? { fence: 0, offset: 0 };
@@ -50,7 +53,7 @@ export function* lastLines(init: LastLinesInit): Flow<LogPosition | 'over' | Err
 }
 
 interface Left {
-  /** How many more are wanted. */
+  /** The number of lines still to find. */
   readonly lines: number;
   readonly bytes: number;
 }
@@ -65,7 +68,7 @@ function* within(
   let to = end;
   while (to > 0) {
     if (to > cutAt && to <= cutAt + cut) {
-      // The mark that stands for what was cut out is a line.
+      // The truncation marker counts as a line.
       lines--;
       to = cutAt;
       if (lines === 0) return { offset: to, lines, bytes };
@@ -76,7 +79,7 @@ function* within(
     const piece = yield* read(init, execution, from, to);
     if (piece === 'over' || piece instanceof Error) return piece;
     for (let at = piece.byteLength - 1; at >= 0; at--) {
-      // One at the very end ends the last line, and begins none.
+      // A trailing newline ends the last line and does not start another.
       if (piece[at] !== NEWLINE || from + at + 1 === end) continue;
       if (--lines === 0) return { offset: from + at + 1, lines, bytes };
     }
@@ -87,13 +90,13 @@ function* within(
   return { offset: 0, lines: end === 0 ? lines : lines - 1, bytes };
 }
 
-/** Bytes at the beginning that belong to a character before them. */
+/** Returns the number of leading UTF-8 continuation bytes. */
 function restOfCharacter(bytes: Uint8Array): number {
   const first = bytes.subarray(0, 4).findIndex((byte) => (byte & 0xc0) !== 0x80);
   return Math.max(0, first);
 }
 
-/** What there is to be read of it now. */
+/** Returns the range of an execution's log that is currently readable. */
 function* keptNow(init: LastLinesInit, execution: ExecutionLog): Flow<Kept | 'over' | Error> {
   if (execution.state === 'lost') return { end: 0, cutAt: 0, cut: 0 };
   if (execution.state === 'ended') return keptOf(execution);
@@ -106,7 +109,9 @@ function* keptNow(init: LastLinesInit, execution: ExecutionLog): Flow<Kept | 'ov
   return end === 'over' ? end : { end, cutAt: head, cut: next.offset - head };
 }
 
-/** @returns the first place from there on where there is nothing yet, or nothing any more. */
+/**
+ * Returns the first offset at or after `from` that has not been written yet or has been truncated.
+ */
 function* endFrom(
   init: LastLinesInit,
   execution: ExecutionLog,
@@ -138,7 +143,7 @@ function* ask(
   return answer === undefined || answer.over ? 'over' : answer;
 }
 
-/** All bytes between two places, of which nothing was cut out. */
+/** Reads all bytes between two offsets. The range must not include a truncated section. */
 function* read(
   init: LastLinesInit,
   execution: ExecutionLog,
@@ -165,7 +170,7 @@ function* readSome(
   const { state, log, tail } = execution;
   if (state === 'running') {
     const answer = yield* ask(init, execution, at);
-    // What lay there has been cut out since.
+    // The requested bytes have been truncated in the meantime.
     return answer === 'over' || answer.offset > at ? 'over' : answer.bytes;
   }
   if (log === null) return partOfTail(tail, at)?.bytes ?? new Uint8Array(0);

@@ -1,4 +1,7 @@
-/** The logs of one node: what it tells others of its executions, and readers of any module of the cell. */
+/**
+ * A node's access to module logs: it serves the logs of its own executions, and creates readers for
+ * any module in the cell.
+ */
 import type { Json } from '../../core/cell/spec/types.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import { isSkeinError } from '../../errors.ts';
@@ -62,7 +65,10 @@ export class Logs {
     });
   }
 
-  /** A run that this node does not know yet may have been accepted a moment ago: then the leader is asked. */
+  /**
+   * Looks up a module's executions. An unknown run may have just been accepted, so the lookup is
+   * then repeated on the leader.
+   */
   #look(
     run: string,
     module: string,

@@ -1,6 +1,6 @@
 /**
- * Answers those that follow what is executed here: one piece for each question, so that a slow reader holds nothing here
- * but its question. A question for what has not been printed yet waits a while.
+ * Serves the logs of executions running on this node. Each request gets one piece, so a slow reader
+ * causes no buffering here. A request for output that does not exist yet waits for a while.
  */
 import type { Fence, NodeId } from '../../core/lib/ids.ts';
 import type { Timer } from '../../ports/clock.ts';

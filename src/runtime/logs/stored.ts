@@ -1,6 +1,7 @@
 /**
- * A log that has ended, by places in what was printed: a reader that followed it live goes on at the same place, though
- * its middle may have been cut out meanwhile. The mark of the cut takes the place of what was cut.
+ * Reads a finished log by offsets in the original output, so that a live reader can resume at the
+ * same offset even if the middle has since been truncated. A marker stands in for the truncated
+ * section.
  */
 import type { LogRef } from '../../core/cell/spec/types.ts';
 import { utf8Length } from '../../core/lib/json-text.ts';
@@ -8,22 +9,25 @@ import { cutMark } from '../../core/lib/log-mark.ts';
 import type { ExecutionLog } from './view.ts';
 
 export interface LogPart {
-  /** Where its first byte stands in what was printed. */
+  /** The offset of the part's first byte in the original output. */
   readonly offset: number;
-  /** Where the next part begins. */
+  /** The offset of the next part. */
   readonly next: number;
   readonly bytes: Uint8Array;
 }
 
-/** What there is of what an execution printed, by places in that: all but what was cut out. */
+/**
+ * The retained range of an execution's output, in original offsets: everything up to `end`, except
+ * `cut` bytes at `cutAt`.
+ */
 export interface Kept {
   readonly end: number;
   readonly cutAt: number;
-  /** 0 = nothing. */
+  /** The number of truncated bytes; 0 if none. */
   readonly cut: number;
 }
 
-/** What to read of the blob for the next part. */
+/** The byte range of the blob to read for the next part. */
 export interface PartPlace {
   readonly offset: number;
   readonly from: number;
@@ -31,7 +35,7 @@ export interface PartPlace {
   readonly isMark: boolean;
 }
 
-/** @returns undefined at the end. */
+/** Maps an offset in the original output to a range of the blob. Returns undefined at the end. */
 export function placeInBlob(
   { size, cut, cutAt }: LogRef,
   offset: number,
@@ -48,7 +52,7 @@ export function placeInBlob(
   return place(offset - cut + mark, size, false);
 }
 
-/** Of an execution that has ended. */
+/** Returns the retained range of a finished execution's output. */
 export function keptOf({ log, tail }: Pick<ExecutionLog, 'log' | 'tail'>): Kept {
   if (log === null) {
     const { before, total } = readTail(tail);
@@ -58,7 +62,10 @@ export function keptOf({ log, tail }: Pick<ExecutionLog, 'log' | 'tail'>): Kept 
   return { end: cut === 0 ? size : size - utf8Length(cutMark(cut)) + cut, cutAt, cut };
 }
 
-/** A tail, by the same places. `[N bytes cut]` at its beginning says that it is not all. */
+/**
+ * Returns the part of a recorded tail from `offset` on. A leading `[N bytes cut]` shows that
+ * earlier output is missing.
+ */
 export function partOfTail(tail: string, offset: number): LogPart | undefined {
   const { bytes, before, mark, total } = readTail(tail);
   if (offset >= total) return undefined;
@@ -74,7 +81,10 @@ function readTail(tail: string) {
   return { bytes, before, mark, total: before + bytes.byteLength - mark };
 }
 
-/** @returns how many bytes end with a whole character; all of them when they are no UTF-8 there. */
+/**
+ * Returns the length of the longest prefix that ends on a character boundary, or the full length if
+ * the end is not valid UTF-8.
+ */
 export function wholeCharacters(bytes: Uint8Array): number {
   const { length } = bytes;
   for (let back = 1; back <= Math.min(3, length); back++) {

@@ -1,4 +1,6 @@
-/** Where the output of each execution of a module is, as far as the log of the cell knows. */
+/**
+ * Lists where the output of each execution of a module is stored, according to the cell's state.
+ */
 import { moduleName } from '../../core/cell/state/accessors.ts';
 import type { EarlierExecution, LogRef } from '../../core/cell/spec/types.ts';
 import { isFinal, type CellState, type ModuleRecord } from '../../core/cell/state/state.ts';
@@ -10,9 +12,9 @@ export interface ModuleLogs {
   readonly runId: RunId;
   readonly module: string;
   readonly phase: ModulePhaseShown;
-  /** It is not executed again. */
+  /** Whether the module has finished and will not run again. */
   readonly final: boolean;
-  /** By fence. */
+  /** The executions, ordered by fence. */
   readonly executions: readonly ExecutionLog[];
 }
 
@@ -21,12 +23,12 @@ export interface ExecutionLog {
   readonly attempt: number;
   readonly nodeId: NodeId;
   readonly node: string;
-  /** `lost`: with its node, and what it printed too. */
+  /** `lost` means that the execution and its output were lost with its node. */
   readonly state: 'running' | 'ended' | 'lost';
-  /** Error code of one that failed, else ''. */
+  /** The error code if the execution failed; otherwise ''. */
   readonly code: string;
   readonly tail: string;
-  /** Null: the tail is all there is. */
+  /** The full log; null if `tail` contains all of it. */
   readonly log: LogRef | null;
 }
 
@@ -61,7 +63,10 @@ function endedLog(
   };
 }
 
-/** The log of the execution that runs now, or that counts. Of a hedged module the first one is shown until one counts. */
+/**
+ * Returns the log of the running or accepted execution. For a hedged module, the first execution is
+ * shown until one is accepted.
+ */
 function presentLog(
   state: CellState,
   { phase, fence, acceptedFence, reusedFrom, attempt, nodeId, outcome }: ModuleRecord,
@@ -70,7 +75,7 @@ function presentLog(
   const node = nodeName(state, nodeId);
   if (phase === 'claimed')
     return { fence, attempt, nodeId, node, state: 'running', code: '', tail: '', log: null };
-  // What was taken over from another run has no fence of its own.
+  // A result reused from another run has no fence of its own.
   if (!isFinal(phase) || (acceptedFence === 0 && reusedFrom === 0) || outcome === null)
     return undefined;
   return {

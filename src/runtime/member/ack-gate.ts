@@ -1,7 +1,8 @@
 /**
- * Two machines (PROTOCOL §5): with one voter and a standby, "recorded" should mean on two disks. So an answer also waits
- * for the standby's synced ack, at most E; a standby that is later than that is lagging and not waited for until it has
- * caught up. With three or more voters answers pass at once.
+ * Delays acknowledgements in a cell with one voter and a standby, so that an acknowledged write is
+ * on two disks. It waits for the standby's sync for at most one election timeout. A slower standby
+ * counts as lagging and is not waited for until it catches up. With three or more voters there is
+ * no delay. See docs/internals/raft.md.
  */
 import type { LogIndex, MemberId } from '../../core/lib/ids.ts';
 import type { Raft } from '../../core/raft/raft.ts';
@@ -15,9 +16,9 @@ interface Waiting {
 export class AckGate {
   readonly #raft: Raft;
   readonly #waitMaxMs: number;
-  /** By rising index. */
+  /** Pending acknowledgements, in index order. */
   #queue: Waiting[] = [];
-  /** Standbys that had everything and were not too late since. */
+  /** Standbys that caught up and have not timed out since. */
   readonly #inSync = new Set<MemberId>();
 
   constructor(raft: Raft, waitMaxMs: number) {
@@ -25,7 +26,9 @@ export class AckGate {
     this.#waitMaxMs = waitMaxMs;
   }
 
-  /** Has this cell the form that the gate is for, or somebody still waiting? */
+  /**
+   * Whether this node leads a one-voter cell with standbys, or acknowledgements are still pending.
+   */
   get active(): boolean {
     const { config } = this.#raft;
     return (
@@ -34,13 +37,13 @@ export class AckGate {
     );
   }
 
-  /** Monotonic ms at which somebody has waited long enough. */
+  /** When the oldest pending acknowledgement times out, in monotonic ms. */
   get dueAt(): number {
     const first = this.#queue[0];
     return first === undefined ? Infinity : first.since + this.#waitMaxMs;
   }
 
-  /** Is the second copy up to date? For `status`. */
+  /** Whether the log has only one up-to-date copy. Used by `status`. */
   get oneCopy(): boolean {
     const { config } = this.#raft;
     return (
@@ -63,7 +66,8 @@ export class AckGate {
     }
     const first = this.#queue[0];
     if (first === undefined) return;
-    // By the same sum as the timer: a difference may round to less, and the timer would find it not due yet, at once and again.
+    // Compare with the same sum that the timer uses. A difference could round down, and the timer
+    // would then fire in a tight loop.
     if (now >= this.dueAt) this.#dropLate(first.index);
     const upTo = this.#awaited() ?? Infinity;
     let count = 0;
@@ -76,7 +80,9 @@ export class AckGate {
     this.#inSync.clear();
   }
 
-  /** Highest index that a standby we wait for has synced; undefined when none is waited for. */
+  /**
+   * Returns the highest index synced by an in-sync standby; undefined if there is none to wait for.
+   */
   #awaited(): LogIndex | undefined {
     const { config } = this.#raft;
     if (

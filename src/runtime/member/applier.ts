@@ -1,7 +1,8 @@
 /**
- * Applies what is committed to the state, one entry after the other. A large Submit takes many turns of the event loop, so
- * that heartbeats and answers pass meanwhile; all entries behind it wait. Between two turns the state is that before the
- * entry: whoever reads, hashes or keeps it never sees half of one.
+ * Applies committed entries to the state, in order. A large submission is spread over many event
+ * loop turns, so that heartbeats and replies continue; later entries wait for it. Between turns the
+ * state is as it was before the entry, so readers, hashes and snapshots never see a partly applied
+ * entry.
  */
 import { assert } from '../../core/lib/assert.ts';
 import type { LogIndex } from '../../core/lib/ids.ts';
@@ -20,22 +21,31 @@ import type { Entry } from '../../core/raft/types.ts';
 import type { NodeContext } from '../context.ts';
 import { stepsPerTurn } from '../turns.ts';
 
-/** Steps (`Slice`) for an entry, and bytes of it that cost one more: a turn ends after 20,000 of them. */
+/**
+ * The base cost of an entry in `Slice` steps. Every BYTES_PER_STEP bytes cost one more, and a turn
+ * ends after 20,000 steps.
+ */
 const ENTRY_STEPS = 50;
 const BYTES_PER_STEP = 8;
 
 export interface ApplierHooks {
-  /** A committed entry. */
+  /** Returns a committed entry. */
   entry(index: LogIndex): Entry;
-  /** What it says; asked for once. */
+  /** Decodes an entry's command. Called once per entry. */
   command(entry: Entry): Command;
-  /** It was applied just now. @param applied undefined for an entry without a command. */
+  /**
+   * Called right after an entry is applied.
+   * @param applied Undefined for an entry without a command.
+   */
   applied(entry: Entry, command: Command | undefined, applied: Applied | undefined): void;
-  /** More was applied in a turn of its own. */
+  /** Called after entries were applied in a later turn of their own. */
   wentOn(): void;
 }
 
-/** May begin more than once, when the state is replaced under it. */
+/**
+ * Work that reads the state between two entries. It is restarted if the state is replaced while it
+ * runs.
+ */
 export type Between = (
   state: CellState,
   index: LogIndex,
@@ -50,16 +60,16 @@ export class Applier {
   #state: CellState;
   #index: LogIndex;
   #upTo: LogIndex;
-  /** What is not done yet of the entry behind `#index`, or of work between two entries. */
+  /** The unfinished work: either applying the entry after `#index`, or a `Between` task. */
   #work: Generator<undefined, void> | undefined;
   readonly #waiting: Between[] = [];
-  /** The piece of work between two entries that `#work` does, if it does one. */
+  /** The `Between` task that `#work` is running, if any. */
   #current: Between | undefined;
   #running = false;
   #planned = false;
   #stopped = false;
 
-  /** @param index of the last entry that `state` knows of. */
+  /** @param index The index of the last entry included in `state`. */
   constructor(context: NodeContext, state: CellState, index: LogIndex, hooks: ApplierHooks) {
     this.#context = context;
     this.#hooks = hooks;
@@ -73,27 +83,30 @@ export class Applier {
     return this.#state;
   }
 
-  /** Last entry that is applied, from its first consequence to its last. */
+  /** The index of the last fully applied entry. */
   get index(): LogIndex {
     return this.#index;
   }
 
-  /** Everything up to `index` is committed: it is applied now, or in later turns if there is much of it. */
+  /** Applies all entries up to `index`, continuing in later turns if there is too much for one. */
   commit(index: LogIndex): void {
     this.#upTo = Math.max(this.#upTo, index);
     if (!this.#planned) this.#run();
   }
 
   /**
-   * Work on the state as it stands between two entries: nothing is applied before it is done, in as many turns as it
-   * takes.
+   * Runs a task on the state between two entries. No entry is applied until it finishes, however
+   * many turns that takes.
    */
   between(work: Between): void {
     this.#waiting.push(work);
     if (!this.#planned) this.#run();
   }
 
-  /** The state was replaced by another one: half an entry of the old one is forgotten, work on it begins anew. */
+  /**
+   * Replaces the state with a snapshot. A partly applied entry is discarded, and a running
+   * `Between` task restarts.
+   */
   replace(state: CellState, index: LogIndex): void {
     assert(index > this.#index, 'a snapshot does not take back what is applied');
     this.#state = state;
@@ -109,7 +122,7 @@ export class Applier {
     this.#work = undefined;
   }
 
-  /** What is applied may cause more to be committed: that is taken up by the call that is under way. */
+  /** Runs pending work. Applying an entry may commit more; the outer call then picks that up. */
   #run(): void {
     if (this.#running || this.#stopped) return;
     this.#running = true;
@@ -140,7 +153,7 @@ export class Applier {
   #advance(): void {
     if (this.#work !== undefined) {
       const work = this.#work;
-      // What it ends with may replace the state.
+      // The last step of the work may have replaced the state, and `#work` with it.
       if (work.next().done === true && this.#work === work) this.#work = this.#current = undefined;
       return;
     }

@@ -17,7 +17,7 @@ export class CommitMark {
   readonly #context: NodeContext;
   readonly #cell: CellId;
   readonly #raft: Raft;
-  /** The mark that was on disk at the start, or 0 if it belongs to another log. */
+  /** The mark found on disk at startup, or 0 if it belongs to another log. */
   readonly #found: LogIndex;
   #timer: { cancel(): void } | undefined;
   #isOutdated = false;
@@ -43,7 +43,10 @@ export class CommitMark {
     return !this.#isWriting;
   }
 
-  /** Call when a run, or a change of members, has been applied. */
+  /**
+   * Schedules a write of the mark. Call this after a new run or a membership change has been
+   * applied.
+   */
   advance(): void {
     this.#isOutdated = true;
     if (this.#stopped || this.#isWriting || this.#timer !== undefined) return;

@@ -1,4 +1,4 @@
-/** One line for whoever has to do something about a damaged log. */
+/** Builds the one-line message that describes a corrupt log and what the operator should do. */
 import type { CellId } from '../../core/lib/ids.ts';
 import { shellFile } from '../../core/lib/shell-word.ts';
 import type { NodeContext } from '../context.ts';

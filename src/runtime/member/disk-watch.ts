@@ -1,6 +1,7 @@
 /**
- * A leader whose disk hangs keeps all others waiting while its heartbeats go on: it resigns (PROTOCOL §4), and may stand again
- * when its disk is well.
+ * Makes a leader step down when its disk hangs, because its heartbeats would continue while the
+ * whole cluster waits. It may stand for election again once the disk recovers. See
+ * docs/internals/leases.md.
  */
 import type { NodeContext } from '../context.ts';
 import type { Replica } from './replica.ts';
@@ -18,9 +19,10 @@ export class DiskWatch {
     return this.#stalled;
   }
 
-  /** To be called again and again. */
+  /** Checks the disk. Call this periodically. */
   look(replica: Replica): void {
-    // Where the process itself did not run, a write looks late that was synced long ago: it counts if it still is at the next look.
+    // After a process pause, a write that was synced long ago can look late. Count it only if it is
+    // still late at the next check.
     const late = replica.diskStalled();
     const stalled = late && this.#late;
     this.#late = late;

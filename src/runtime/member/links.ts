@@ -1,6 +1,7 @@
 /**
- * Tells the Raft core whether its peers can be reached (rule 8): a closed connection is `down`, and one redial decides
- * whether the peer's process is `gone` (refused, or another process answers) or only out of reach.
+ * Reports peer reachability to the Raft core. A closed connection is `down`. One redial then
+ * decides whether the peer's process is `gone` (the connection is refused, or a new process
+ * answers) or only unreachable.
  */
 import type { MemberId, NodeId } from '../../core/lib/ids.ts';
 import { nodeOfMember } from '../../core/lib/ids.ts';
@@ -11,10 +12,10 @@ import type { Replica } from './replica.ts';
 export class Links {
   readonly #context: NodeContext;
   readonly #replica: () => Replica | undefined;
-  /** bootId that each peer had last, to recognise that it restarted. */
+  /** The last boot ID of each peer, used to detect restarts. */
   readonly #boots = new Map<NodeId, string>();
   readonly #redialing = new Set<NodeId>();
-  /** Members whose last word to the core was not `up`. */
+  /** Members whose last state reported to the core was not `up`. */
   readonly #missing = new Map<NodeId, readonly MemberId[]>();
 
   constructor(context: NodeContext, replica: () => Replica | undefined) {
@@ -25,7 +26,7 @@ export class Links {
   up(peer: NodeId, bootId: string): void {
     const before = this.#boots.get(peer);
     this.#boots.set(peer, bootId);
-    // A process that restarted has lost its office even if the connection was never seen closed.
+    // A restarted process has lost any leadership, even if its connection was never seen to close.
     if (before !== undefined && before !== bootId) this.#tell(peer, 'gone');
     this.#tell(peer, 'up');
   }
@@ -47,13 +48,16 @@ export class Links {
       if (this.#context.stopped) return;
       const state = outcome === 'connected' ? 'up' : outcome === 'unreachable' ? 'down' : 'gone';
       this.#tell(peer, state);
-      // The answer may be older than the connection: one that was made meanwhile has the last word.
+      // A connection established during the redial takes precedence over the redial's result.
       const connected = outcome === 'rebooted' || this.#context.ports.transport.isConnected(peer);
       if (connected && state !== 'up') this.#tell(peer, 'up');
     });
   }
 
-  /** Who was reported as unreachable is reported as back, also if it left the configuration meanwhile: it may return. */
+  /**
+   * Reports a peer's link state. A member reported as unreachable is also reported as back even if
+   * it has left the configuration, because it may be added again.
+   */
   #tell(peer: NodeId, state: LinkState): void {
     const replica = this.#replica();
     const missing = this.#missing.get(peer) ?? [];

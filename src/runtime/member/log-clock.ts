@@ -1,7 +1,8 @@
 /**
- * Time in the log (PROTOCOL §4). Each member knows it from the stamps that it applies and goes on from there by its
- * monotonic clock, so the next leader takes it over as it is, whatever its own wall clock shows. That one is asked only
- * where nobody else has told the time: after a start, and after it was set.
+ * Maintains log time, the clock used for timestamps in the log. Each member advances the last
+ * applied timestamp with its monotonic clock, so a new leader continues it regardless of its own
+ * wall clock. The wall clock is consulted only when no leader has supplied the time: after startup,
+ * and after the clock was set. See docs/internals/leases.md.
  */
 import type { Clock } from '../../ports/clock.ts';
 import { CLOCKS_AGREE_MS } from '../leader/clock-poll.ts';
@@ -10,11 +11,16 @@ export class LogClock {
   readonly #clock: Clock;
   #base = 0;
   #from: number;
-  /** No leader has told the time since this process began, or since the wall clock was set. */
+  /** Whether no leader has supplied the time since startup or since the wall clock was set. */
   #asksWall = true;
-  /** The log is ahead of a wall clock that is believed: it waits for that while it can. */
+  /**
+   * Whether log time is ahead of the trusted wall clock. It then stands still while the cell is
+   * idle, to let the wall clock catch up.
+   */
   #isAhead = false;
-  /** What is added to the own wall clock before it is believed: what most clocks are ahead of it. */
+  /**
+   * The correction added to the local wall clock: how far the majority of clocks is ahead of it.
+   */
   #aheadMs = 0;
 
   constructor(clock: Clock) {
@@ -22,25 +28,30 @@ export class LogClock {
     this.#from = clock.now();
   }
 
-  /** Wall ms as the log counts them, as far as this member knows; 0 = not at all. */
+  /** Returns this member's estimate of log time in Unix milliseconds; 0 if unknown. */
   now(): number {
     if (this.#base === 0) return 0;
     return Math.floor(this.#base + (this.#clock.now() - this.#from));
   }
 
-  /** An entry of another leader, appended while this process was there, was applied. */
+  /**
+   * Adopts the timestamp of an entry that another leader appended while this process was running.
+   */
   heard(stamp: number): void {
     this.#asksWall = false;
     this.#isAhead = false;
     this.#notBefore(stamp);
   }
 
-  /** The monotonic clock stood still for so long. */
+  /** Advances log time by a period of sleep, during which the monotonic clock stood still. */
   slept(ms: number): void {
     this.#base += ms;
   }
 
-  /** Most clocks are ahead of the own one by about so much. Where they contradict the log, it follows them. */
+  /**
+   * Records how far the majority of clocks is ahead of the local one. If the majority disagrees
+   * with log time, log time follows the majority.
+   */
   agreed(aheadMs: number): void {
     this.#aheadMs = Math.abs(aheadMs) < CLOCKS_AGREE_MS ? 0 : aheadMs;
     if (Math.abs(this.#wall - this.now()) > CLOCKS_AGREE_MS) this.#asksWall = true;
@@ -61,11 +72,13 @@ export class LogClock {
   }
 
   /**
-   * Wall ms for the next command. Never before `lastStamp`, but for those that are appended in the same moment.
-   * @param lastStamp newest one applied so far: a new leader may hold entries that it applies only now, with the stamps of
-   * a leader whose clock was far ahead. Behind them, everything that waits for a time in the state would wait for the
-   * difference.
-   * @param idle nothing in the state waits for a time or is measured: it may leap, or stand still.
+   * Returns the timestamp for the next command. It is never before `lastStamp`, except for commands
+   * appended at the same moment.
+   * @param lastStamp The newest applied timestamp. A new leader may only now be applying entries
+   * from a leader whose clock was far ahead; falling behind those would delay every timer in the
+   * state by the difference.
+   * @param idle Whether the state has no timers or measurements in progress, so log time may jump
+   * or stand still.
    */
   stamp(lastStamp: number, idle: boolean): number {
     this.#notBefore(lastStamp);

@@ -1,12 +1,18 @@
-/** Linearizable reads under way: first a majority confirms an index, then everything up to it has to be applied here. */
+/**
+ * Tracks linearizable reads. A quorum first confirms a read index, and the read then waits until
+ * that index is applied locally.
+ */
 import type { LogIndex } from '../../core/lib/ids.ts';
 
-/** `undefined`: this node does not lead any more, or cannot know whether it does. */
+/**
+ * Receives the read index, or undefined if this node is no longer the leader or cannot confirm that
+ * it is.
+ */
 export type ReadDone = (index: LogIndex | undefined) => void;
 
 interface PendingRead {
   readonly done: ReadDone;
-  /** Confirmed, and not applied yet. */
+  /** The confirmed read index, while it has not been applied yet. */
   index: LogIndex | undefined;
 }
 
@@ -14,14 +20,14 @@ export class PendingReads {
   readonly #reads = new Map<number, PendingRead>();
   #id = 0;
 
-  /** @returns the number under which the Raft core is asked. */
+  /** Registers a read, and returns the ID to pass to the Raft core. */
   add(done: ReadDone): number {
     this.#id += 1;
     this.#reads.set(this.#id, { done, index: undefined });
     return this.#id;
   }
 
-  /** @param applied index up to which the state has everything. */
+  /** @param applied The index of the last applied entry. */
   confirmed(id: number, index: LogIndex, applied: LogIndex): void {
     const read = this.#reads.get(id);
     if (read === undefined) return;

@@ -1,14 +1,17 @@
 /**
- * Commands that this leader wants in the log and who waits for them: first collected over one turn, then appended under an
- * index, at last applied there or failed. Everybody who waits is told exactly once.
+ * Tracks the leader's proposed commands and their callbacks. Commands are collected during a turn,
+ * appended at an index, and finally applied or failed. Each callback is called exactly once.
  */
 import type { LogIndex, Term } from '../../core/lib/ids.ts';
 import type { Command, Reply } from '../../core/cell/spec/types.ts';
 
-/** Commands waiting to be appended or committed. */
+/** The maximum number of commands waiting to be appended or committed. */
 export const PROPOSALS_MAX = 50_000;
 
-/** `undefined`: this node does not lead (any more); whether the command is in the log is unknown. */
+/**
+ * Receives the reply, or undefined if this node is not the leader, in which case the command may or
+ * may not be in the log.
+ */
 export type ProposalDone = (
   answer: { readonly reply: Reply; readonly index: LogIndex } | undefined,
 ) => void;
@@ -31,24 +34,24 @@ export class Proposals {
     return this.#pending.size + this.#queue.length >= PROPOSALS_MAX;
   }
 
-  /** How many commands are not yet appended. */
+  /** The number of commands not yet appended. */
   get queued(): number {
     return this.#queue.length;
   }
 
-  /** @returns whether it is the first of this turn. */
+  /** Queues a command. Returns whether it is the first in this turn. */
   add(command: Command, data: Uint8Array, done: ProposalDone | undefined): boolean {
     return this.#queue.push({ command, data, done, term: 0 }) === 1;
   }
 
-  /** What was added in this turn, on its way to the log: `appended` or `fail` says what becomes of it. */
+  /** Takes this turn's commands for appending. Call `appended` or `refused` afterwards. */
   take(): readonly Uint8Array[] {
     this.#appending = this.#queue;
     this.#queue = [];
     return this.#appending.map(({ data }) => data);
   }
 
-  /** All that was taken is in the log from `first` on. */
+  /** Records that the taken commands were appended, starting at index `first`. */
   appended(first: LogIndex, term: Term): void {
     for (const [offset, proposal] of this.#appending.entries()) {
       proposal.term = term;
@@ -57,18 +60,18 @@ export class Proposals {
     this.#appending = [];
   }
 
-  /** Tells those whose commands were taken but not appended. */
+  /** Fails the commands that were taken but not appended. */
   refused(): void {
     fail(this.#appending.splice(0));
   }
 
-  /** The command of this very entry, if this node proposed it. */
+  /** Returns the command at this index and term, if this node proposed it. */
   commandAt(index: LogIndex, term: Term): Command | undefined {
     const proposal = this.#pending.get(index);
     return proposal?.term === term ? proposal.command : undefined;
   }
 
-  /** Who waits for the entry that was just applied at `index`. */
+  /** Removes and returns the proposal for the entry that was just applied. */
   applied(index: LogIndex): Proposal | undefined {
     const proposal = this.#pending.get(index);
     if (proposal !== undefined) this.#pending.delete(index);
@@ -81,7 +84,7 @@ export class Proposals {
     fail(proposals);
   }
 
-  /** The entries after `index` are cut off. */
+  /** Fails the proposals after `index`, whose entries were truncated. */
   failAfter(index: LogIndex): void {
     const cut = [...this.#pending].filter(([at]) => at > index);
     for (const [at] of cut) this.#pending.delete(at);

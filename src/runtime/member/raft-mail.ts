@@ -1,13 +1,14 @@
 /**
- * Raft messages of one turn, sent together when it is over. A message costs both ends more than the entries in it, so two
- * kinds of Append wait a moment, and then leave as one with those behind them (`coalesce`):
+ * Batches the Raft messages of one turn and sends them when it ends. A message costs both ends more
+ * than its entries do, so two kinds of append are delayed briefly and merged with later ones
+ * (`coalesce`):
  *
- * - News of a commit after which more entries are to be expected.
- * - Entries for a member that the last commit did without, when it was sent some only just now. So commits in quick
- *   succession keep a majority busy, and the others get many at a time. When a member of that majority becomes slow, one of
- *   the others answers first, and from then on does not wait.
+ * - A commit notification, if more entries are expected soon.
+ * - Entries for a member that the last commit did not need and that was sent entries just now.
+ *   Rapid commits then keep one quorum busy, while the others get larger batches. If a member of
+ *   that quorum slows down, another member responds first and is no longer delayed.
  *
- * Any message may be late, so nothing but speed depends on this.
+ * Raft tolerates delayed messages, so this affects only performance.
  */
 import type { CellEvent } from '../../core/cell/spec/types.ts';
 import type { CellId, LogIndex, MemberId } from '../../core/lib/ids.ts';
@@ -19,22 +20,27 @@ import type { RaftMessage } from '../../core/raft/types.ts';
 import { encodeRaft, withoutNodes } from '../../protocol/raft-codec.ts';
 import type { NodeContext } from '../context.ts';
 
-/** Longest that an Append waits: so many milliseconds, and no more than this share of a heartbeat interval. */
+/**
+ * The maximum delay of an append. It is also limited to WAIT_SHARE_MAX of the heartbeat interval.
+ */
 const WAIT_MS_MAX = 20;
 const WAIT_SHARE_MAX = 0.2;
-/** Longest that the news of a new run wait: whoever submitted it at a follower may look for it there next. */
+/**
+ * The maximum delay for announcing a new run's commit, because a client that submitted it through a
+ * follower may query it there next.
+ */
 const NEW_RUN_WAIT_MS = 1;
-/** Entries of so many bytes are worth a message of their own. */
+/** Queued entries of this total size are sent without delay. */
 const WAITING_BYTES_MAX = 16 * 1024;
 
-/** What the mail asks of its member. */
+/** The part of the Raft core that `RaftMail` reads. */
 export type Sender = Pick<Raft, 'commitIndex' | 'config' | 'load' | 'progress'>;
 
 interface Queue {
   readonly messages: RaftMessage[];
-  /** When the first message came. */
+  /** When the first message was queued. */
   readonly since: number;
-  /** Size of the entries in the messages. */
+  /** The total size of the entries in the messages. */
   bytes: number;
 }
 
@@ -45,12 +51,21 @@ export class RaftMail {
   readonly #sender: () => Sender;
   readonly #waitMs: number;
   readonly #queues = new Map<MemberId, Queue>();
-  /** Members that the last commit did without, and when each was last sent entries since it is one of them. */
+  /**
+   * Members that the last commit did not need, with the last time that each was sent entries since
+   * then.
+   */
   #spare = new Map<MemberId, number>();
   #planned = false;
-  /** How long the news of what this turn committed can wait; undefined when it committed nothing. */
+  /**
+   * How long the notification of this turn's commits may be delayed; undefined if nothing was
+   * committed.
+   */
   #newsWaitMs: number | undefined;
-  /** When the timer fires. It is never cancelled: one for each commit would cost more than one that finds nothing. */
+  /**
+   * When the timer fires. It is never cancelled, because a timer per commit would cost more than an
+   * occasional idle wake-up.
+   */
   #timerAt = Infinity;
 
   constructor(context: NodeContext, cell: CellId, self: MemberId, sender: () => Sender) {
@@ -73,17 +88,22 @@ export class RaftMail {
     this.#context.settle(() => this.#settled());
   }
 
-  /** Called for each entry that this turn commits. The one whose news are most urgent decides for all. */
+  /**
+   * Called for each entry committed in this turn. The most urgent entry determines the delay for
+   * all.
+   */
   committed(index: LogIndex, events: readonly CellEvent[]): void {
     this.#newsWaitMs = Math.min(this.#newsWaitMs ?? this.#waitMs, newsWaitMs(events));
     const sender = this.#sender();
     if (index !== sender.commitIndex) return;
     const before = this.#spare;
     this.#spare = new Map();
-    // A single voter commits without anybody, but its answers wait for the standby (`AckGate`).
+    // A single voter commits alone, but its acknowledgements wait for the standby (`AckGate`), so
+    // delay nothing.
     const { voters } = sender.config;
     if (voters.length === 1) return;
-    // This voter stands first when the leader is lost (PROTOCOL §3), and is elected only if it has all that the others have.
+    // Never delay the next voter. It stands for election first if the leader fails, and wins only
+    // if its log is up to date. See docs/internals/raft.md.
     const successor = voters[(voters.indexOf(this.#self) + 1) % voters.length];
     for (const { member, matchIndex } of sender.progress())
       if (matchIndex < index && member !== successor)
@@ -105,7 +125,7 @@ export class RaftMail {
   #dueAt(to: MemberId, queue: Queue, newsDueAt: number | undefined): number {
     if (queue.bytes >= WAITING_BYTES_MAX || queue.messages.some(({ type }) => type !== 'append'))
       return -Infinity;
-    // The answers to an Append without entries may be what a read waits for.
+    // Do not delay an empty append while a read may be waiting for its responses.
     const isOnlyNews =
       newsDueAt !== undefined && queue.bytes === 0 && this.#sender().load.reads === 0;
     const since = isOnlyNews ? queue.since : (this.#spare.get(to) ?? -Infinity);
@@ -137,9 +157,10 @@ export class RaftMail {
 }
 
 /**
- * New runs and claims, perhaps with the results that made them possible, are soon followed by claims and results; workers
- * hear of their claims, and clients of their runs, from the leader: followers need not know at once. They should of the
- * end of a run, for example: somebody waits there.
+ * Returns how long followers can wait to learn that these events were committed. New runs, claims
+ * and intermediate results are soon followed by more entries, and workers and clients learn of them
+ * from the leader. Other events, such as a run finishing, are urgent because a client may be
+ * waiting on a follower.
  */
 function newsWaitMs(events: readonly CellEvent[]): number {
   let waitMs = events.length === 0 ? 0 : Infinity;

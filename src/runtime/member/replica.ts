@@ -1,7 +1,8 @@
 /**
- * One member's copy of one cell: drives the Raft core, keeps its log on disk, applies what is committed to the reducer.
- * Owns the order of things: nothing is sent, counted or acknowledged before the write it depends on is synced. Who does
- * what with the state (planning, sessions, clients) is the business of others, told through the hooks.
+ * One member's replica of a cell. It drives the Raft core, persists the log and applies committed
+ * entries to the reducer. It enforces the ordering rule that nothing is sent, counted or
+ * acknowledged before the write it depends on is synced. Planning, sessions and clients use the
+ * state through the hooks.
  */
 import { assert } from '../../core/lib/assert.ts';
 import type { CellId, LogIndex, MemberId, Term } from '../../core/lib/ids.ts';
@@ -41,7 +42,7 @@ import type { Recovered } from '../storage/recover.ts';
 export interface ReplicaHooks {
   send(to: MemberId, message: RaftMessage): void;
   applied(index: LogIndex, events: readonly CellEvent[]): void;
-  /** The whole state was replaced by a leader's snapshot. */
+  /** Called when the state was replaced by a leader's snapshot. */
   replaced(state: CellState): void;
   role(role: Role, term: Term, leader: MemberId | ''): void;
   redial(peer: MemberId): void;
@@ -62,7 +63,7 @@ export class Replica {
   readonly raft: Raft;
   readonly self: MemberId;
   readonly cell: CellId;
-  /** How long finished runs have been kept. */
+  /** Tracks how long finished runs have been retained. */
   readonly ages: RunAges;
   readonly commitMark: CommitMark;
   readonly #context: NodeContext;
@@ -74,7 +75,7 @@ export class Replica {
   readonly #applier: Applier;
   readonly #proposals: Proposals;
   readonly #reads = new PendingReads();
-  /** What the disk held at the start is durable. */
+  /** Whether the log found at startup has been synced to disk. */
   #ready = false;
   #timer: Timer | undefined;
   #timerAt = Infinity;
@@ -82,7 +83,7 @@ export class Replica {
   readonly #pace: SnapshotPace;
   #stopped = false;
   #installing = false;
-  /** A leader's snapshot that is durable, and offered to the core in this very step. */
+  /** A durable snapshot from the leader, set only during the step that offers it to the core. */
   #arrived:
     | {
         readonly meta: SnapshotMeta;
@@ -91,7 +92,7 @@ export class Replica {
       }
     | undefined;
   #lastRole: Role = 'follower';
-  /** Where the log ended when this process found it. */
+  /** The last entry of the log at startup. */
   readonly #foundAt: { readonly index: LogIndex; readonly term: Term };
   #caughtUp = false;
 
@@ -142,7 +143,10 @@ export class Replica {
     this.#gate = new AckGate(this.raft, context.timing.electionMs);
   }
 
-  /** As of `appliedIndex`, which may lie behind what is committed while a large Submit is applied. */
+  /**
+   * The state as of `appliedIndex`, which can trail the commit index while a large submission is
+   * applied.
+   */
   get state(): CellState {
     return this.#applier.state;
   }
@@ -152,8 +156,9 @@ export class Replica {
   }
 
   /**
-   * Has the state reached what was in the log at the start? Before that it is from long ago. An entry of a newer term shows
-   * it as well: what it does not follow was never committed.
+   * Whether the state includes everything that was in the log at startup; until then it may be very
+   * stale. Applying an entry of a newer term also counts, because any old entries that it replaced
+   * were never committed.
    */
   get caughtUp(): boolean {
     this.#caughtUp ||=
@@ -162,7 +167,10 @@ export class Replica {
     return this.#caughtUp;
   }
 
-  /** Was a run ever accepted here? What may not be committed counts, unless the cell has closed: then none was. */
+  /**
+   * Whether this log ever accepted a run. Uncommitted entries count too, unless the cell has
+   * closed.
+   */
   get holdsRuns(): boolean {
     const { established, closedFor } = this.state;
     if (established || closedFor !== '') return established;
@@ -175,7 +183,10 @@ export class Replica {
     return this.raft.config;
   }
 
-  /** The level of the cell by all that its log says: after a restart without a majority nothing of it is applied. */
+  /**
+   * The cell's protocol level, including unapplied entries. After a restart without a quorum, no
+   * entries are applied.
+   */
   get levelInLog(): number {
     for (let index = this.raft.lastIndex; index > this.appliedIndex; index -= 1) {
       const { kind, data } = this.raft.entry(index)!;
@@ -186,7 +197,10 @@ export class Replica {
     return this.state.level;
   }
 
-  /** What was read may be in the page cache only: it is synced first, before this member answers for it. */
+  /**
+   * Starts the replica. The recovered log may exist only in the page cache, so it is synced before
+   * this member vouches for it.
+   */
   start(): void {
     this.#log.persist({ entries: [] }, () => {
       this.#ready = true;
@@ -221,7 +235,7 @@ export class Replica {
     this.#step({ type: 'stepDown', now: this.#context.now(), reason });
   }
 
-  /** The reason to step down is over. */
+  /** Allows this node to stand for election again after `stepDown`. */
   resume(): void {
     this.#step({ type: 'resume', now: this.#context.now() });
   }
@@ -239,8 +253,9 @@ export class Replica {
   }
 
   /**
-   * This member never returns. Only what is committed says so: whoever is told wipes its disk, and an eviction that is
-   * undone would have cost the cell a voter. @param member '' = none.
+   * Whether the member was permanently removed. Only the committed configuration counts: an evicted
+   * node wipes its disk, so an eviction that is rolled back would cost the cell a voter.
+   * @param member '' for a node that is not a member.
    */
   evicted(member: MemberId | ''): boolean {
     return member !== '' && isRemoved(this.raft.committedConfig, member);
@@ -273,38 +288,53 @@ export class Replica {
     return this.raft.mayPlan(this.#context.now());
   }
 
-  /** Time stamp for the next command, wall ms: never goes back, and one far-off clock does not freeze it. */
+  /**
+   * Returns the timestamp for the next command, in Unix milliseconds. It never goes backwards, and
+   * one badly wrong clock does not freeze it.
+   */
   stamp(): number {
     const { now, runs, finished, unfinished } = this.state;
     return this.#logClock.stamp(now, runs.size === finished.size && unfinished.size === 0);
   }
 
-  /** What the log's time is by now, wall ms: ages of what it tells are counted from here, not from the own wall clock. */
+  /**
+   * The current log time in Unix milliseconds. Ages of timestamps in the state are measured against
+   * this instead of the local wall clock.
+   */
   get logNow(): number {
     return Math.max(this.state.now, this.#logClock.now());
   }
 
-  /** The machine slept, which the monotonic clock did not count. */
+  /** Accounts for time that the machine slept, which the monotonic clock did not count. */
   slept(ms: number): void {
     this.#logClock.slept(ms);
   }
 
-  /** Most clocks of the cluster are ahead of that of this machine by about so much. */
+  /** Records how far the majority of the cluster's clocks is ahead of this node's. */
   clocksAgree(aheadMs: number): void {
     this.#logClock.agreed(aheadMs);
   }
 
-  /** Somebody set the wall clock of this machine. Who does not lead hears the time from others. */
+  /**
+   * Handles a change of the local wall clock. Followers ignore it, because they take their time
+   * from the leader.
+   */
   wallSet(): void {
     if (this.leads) this.#logClock.wallSet();
   }
 
-  /** Where the next command that is proposed will stand in the log, if no configuration comes between. */
+  /**
+   * The log index that the next proposed command will get, unless a configuration entry comes
+   * first.
+   */
   get nextIndex(): LogIndex {
     return this.raft.lastIndex + this.#proposals.queued + 1;
   }
 
-  /** Appends a command together with all others of this turn. Leader only; otherwise `done(undefined)`. */
+  /**
+   * Appends a command, batched with all others from this turn. If this node is not the leader,
+   * `done` receives undefined.
+   */
   propose(given: Command, done?: ProposalDone): void {
     if (!this.leads || this.#stopped || this.#proposals.full) {
       if (done !== undefined) this.#context.defer(() => done(undefined));
@@ -313,7 +343,7 @@ export class Replica {
     const command = commandAtLevel(given, this.state.level);
     const data = encodeCommand(command);
     if (data.length > ENTRY_DATA_BYTES_MAX) {
-      // The core would refuse all commands of this turn for the sake of one.
+      // Reject the command here, or the core would reject the whole batch because of it.
       const message = `a ${command.type} of ${data.length} bytes does not fit into a log entry of ${ENTRY_DATA_BYTES_MAX}`;
       this.#context.note('error', 'command-too-large', message, { command: command.type });
       if (done !== undefined)
@@ -331,7 +361,10 @@ export class Replica {
     this.#proposals.refused();
   }
 
-  /** Calls back with the index that a linearizable read must see applied; by then it is. Leader only. */
+  /**
+   * Calls back with the index for a linearizable read, once that index has been applied. Only the
+   * leader can do this.
+   */
   readIndex(done: ReadDone): void {
     if (!this.leads || this.#stopped) {
       this.#context.defer(() => done(undefined));
@@ -347,7 +380,10 @@ export class Replica {
     this.#applier.between(work);
   }
 
-  /** Snapshot of the state as applied now or a little later: what a follower that fell behind gets. Not called back after a stop. */
+  /**
+   * Captures a snapshot of the state now or shortly after, for example for a lagging follower.
+   * `done` is not called if the replica stops.
+   */
   capture(done: (snapshot: CapturedSnapshot) => void): void {
     const [image, raft] = [this.#image, this.raft];
     this.#applier.between(function* (state, index, slice) {
@@ -358,12 +394,15 @@ export class Replica {
     });
   }
 
-  /** With one voter: no standby has everything (`status` says "one copy"). Only the leader knows. */
+  /**
+   * Whether the cell has a single voter and no up-to-date standby, which `status` reports.
+   * Undefined unless this node is the leader.
+   */
   get oneCopy(): boolean | undefined {
     return this.leads ? this.#gate.oneCopy : undefined;
   }
 
-  /** Nothing of this replica is on its way to the disk: after `stop`, its files may be removed. */
+  /** Whether the replica has no writes in flight, so that its files can be removed after `stop`. */
   get quiet(): boolean {
     return this.#log.quiet && this.commitMark.quiet;
   }
@@ -372,7 +411,9 @@ export class Replica {
     return this.#log.waitsForRoom;
   }
 
-  /** True when the oldest write has been waiting for its sync for longer than a healthy disk takes. */
+  /**
+   * Whether the oldest write has been waiting for its sync for longer than a healthy disk takes.
+   */
   diskStalled(): boolean {
     const since = this.#log.oldestUnsyncedSince();
     return since !== undefined && this.#context.now() - since > this.#context.timing.diskStallMs;
@@ -387,7 +428,9 @@ export class Replica {
     this.#afterwards();
   }
 
-  /** After a step, and after each piece of what is applied later than in its step. */
+  /**
+   * Runs the follow-up work after each Raft step and after each deferred batch of applied entries.
+   */
   #afterwards(): void {
     if (this.#stopped) return;
     if (this.#gate.active) this.#gate.check(this.#context.now());
@@ -408,7 +451,7 @@ export class Replica {
         this.#proposals.appended(effect.first, effect.term);
         return;
       case 'refused':
-        return; // #flush sees what was not appended
+        return; // `#flush` fails the commands that were not appended.
       case 'readReady':
         this.#context.init.probe?.readEnded?.(
           this.#context.self,
@@ -441,7 +484,7 @@ export class Replica {
     });
   }
 
-  /** The log is reset to a snapshot that a leader sent: so is the state. */
+  /** Replaces the state with the leader's snapshot, to which the log is being reset. */
   #adopt(meta: SnapshotMeta): void {
     const arrived = this.#arrived;
     assert(
@@ -454,7 +497,10 @@ export class Replica {
     this.#hooks.replaced(arrived.state);
   }
 
-  /** Who was away while the others were upgraded may be too old for the log now: it ends, and its next start says so too. */
+  /**
+   * Decodes an entry. A node that was offline while the others were upgraded may be too old for the
+   * log; it then exits, and its next start reports the same error.
+   */
   #commandOf(entry: Entry): Command {
     const command = this.#proposals.commandAt(entry.index, entry.term) ?? decodeCommand(entry.data);
     if (command.type === 'level' && command.level > this.#context.level)
@@ -475,7 +521,7 @@ export class Replica {
     const probe = this.#context.init.probe;
     const events = applied?.events ?? [];
     probe?.applied?.(this.#context.self, this.cell, entry, command, applied?.reply, events);
-    // The only voter of a cell never has to take over from anybody.
+    // A cell's only voter never takes over from another node, so it needs no commit mark.
     const mayTakeOver = this.config.voters.some((voter) => voter !== this.self);
     if (mayTakeOver && (entry.kind === 'config' || createsRun(command))) this.commitMark.advance();
     this.#hooks.applied(index, events);
@@ -501,7 +547,10 @@ export class Replica {
     this.#hooks.role(role, term, leader);
   }
 
-  /** Nobody may be told "recorded" by a leader that lost its office: the entries may survive or not. */
+  /**
+   * Fails all pending proposals and reads. A deposed leader must not acknowledge entries, which may
+   * or may not survive.
+   */
   #failAll(): void {
     this.#gate.clear();
     this.#proposals.failAll();
@@ -510,7 +559,10 @@ export class Replica {
 
   // ── Timer and snapshots ────────────────────────────────────────────────────────────────────────────────────────
 
-  /** One timer at a time; one that fires early is harmless, one that fires late is not. */
+  /**
+   * Schedules the next Raft tick on a single timer. Firing early is harmless, but firing late is
+   * not.
+   */
   #schedule(): void {
     const due = Math.min(this.raft.nextTickAt, this.#gate.dueAt);
     if (!this.#ready || this.#stopped || due >= this.#timerAt) return;

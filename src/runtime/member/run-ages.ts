@@ -1,8 +1,10 @@
 /**
- * How long finished runs have been kept, in time that this node has seen pass (PROTOCOL §4). The log's time may leap: a
- * leader whose clock is days ahead, a clock that is mended, a cluster that was switched off. None of that makes a run old.
- * So each member marks now and then what the log's time is after how much running time: a run that ended after a mark is
- * no older than what has passed since. Marks outlive restarts; who has none yet takes all runs for new.
+ * Measures the age of finished runs in time that this node has actually seen pass. Log time can
+ * jump, because of a leader whose clock is days ahead, a corrected clock or a cluster that was
+ * powered off, and none of that should age a run. So each member periodically records a mark that
+ * pairs log time with its own uptime: a run that finished after a mark is no older than the uptime
+ * since. Marks survive restarts, and a member without any treats all runs as new. See
+ * docs/internals/leases.md.
  */
 import type { CellId } from '../../core/lib/ids.ts';
 import { FINISHED_AGE_MAX_MS } from '../../core/cell/spec/limits.ts';
@@ -10,25 +12,29 @@ import { mutant } from '../../core/lib/mutants.ts';
 import type { NodeContext } from '../context.ts';
 import { readAges, writeAges, type AgeMark } from '../storage/ages-file.ts';
 
-/** A restart costs a run at most so much of its age, and a leap adds no more to it. */
+/**
+ * The interval between marks. It bounds how much a restart or a time jump can distort a run's age.
+ */
 const MARK_EVERY_MS = 30 * 60_000;
-/** A log that is new here shows no time before its first entries have come. */
+/** The interval until the first mark. A new log has no time until its first entries arrive. */
 const FIRST_MARK_MS = 1000;
-/** Less is a restart, or a clock that was a little late. */
+/** Smaller jumps are ignored, because a restart or a slightly slow clock explains them. */
 const LEAP_MS_MIN = 60 * 60_000;
 
 export class RunAges {
   readonly #context: NodeContext;
   readonly #cell: CellId;
   readonly #logNow: () => number;
-  /** By rising running time, the first one older than any run is kept, if there is one. */
+  /**
+   * The marks in order of uptime. At most the first is older than the retention period for runs.
+   */
   #marks: AgeMark[];
   readonly #ranBefore: number;
   readonly #startedAt: number;
   readonly #timer: { cancel(): void };
   #writing = false;
 
-  /** @param logNow the newest stamp that was applied, or later. */
+  /** @param logNow Returns the current log time, which is at least the newest applied timestamp. */
   constructor(context: NodeContext, cell: CellId, logNow: () => number) {
     this.#context = context;
     this.#cell = cell;
@@ -51,14 +57,21 @@ export class RunAges {
     return this.#ranBefore + (this.#context.now() - this.#startedAt);
   }
 
-  /** @param stamp when it ended, by the log's time. @returns ms; of one older than runs are kept, no less than that. */
+  /**
+   * Returns a run's age in milliseconds. Beyond the retention period, the result is only guaranteed
+   * to be at least that period.
+   * @param stamp The log time at which the run finished.
+   */
   of(stamp: number): number {
     if (mutant(this.#context.init, 'ages-by-log-time')) return this.#logNow() - stamp;
     const since = this.#marks.findLast((mark) => mark.stamp < stamp) ?? this.#marks[0]!;
     return Math.max(0, Math.min(this.#logNow() - stamp, this.#ranMs - since.ranMs));
   }
 
-  /** By how much the log's time went further lately than this node ran: for whoever knows only when something was used. */
+  /**
+   * How much further log time has recently advanced than this node's uptime. It corrects ages
+   * computed from plain timestamps, such as a blob's last use.
+   */
   get leaptMs(): number {
     if (this.#isBlank) return 0;
     const first = this.#marks[0]!;

@@ -1,6 +1,7 @@
 /**
- * Reads whatever can be read of a log, damaged or not: every whole frame, also behind a damaged one, on top of what is
- * left of the snapshots. The reducer answers every command, so entries that follow a gap still count for what they say.
+ * Recovers as much as possible from a log, corrupt or not: every intact frame, including those
+ * after a corrupt one, on top of what remains of the snapshots. The reducer accepts any command in
+ * any state, so entries after a gap still take effect.
  */
 import { apply, skip } from '../../core/cell/cell.ts';
 import { fromPieces, toSections } from '../../core/cell/snapshot/snapshot.ts';
@@ -28,7 +29,7 @@ import {
   type Snapshot,
 } from '../storage/snapshot-file.ts';
 
-/** A place that cannot be read. */
+/** An unreadable range of a file. */
 export interface Loss {
   readonly file: string;
   readonly offset: number;
@@ -38,21 +39,21 @@ export interface Loss {
 
 export interface Salvaged {
   readonly state: CellState;
-  /** The newest that can be read, and where it stands; 0 = there is none. */
+  /** The newest readable configuration. `configIndex` is its log index, or 0 if there is none. */
   readonly config: Config | undefined;
   readonly configIndex: LogIndex;
-  /** The highest that any whole part names. */
+  /** The highest index found in any intact frame or snapshot. */
   readonly lastIndex: LogIndex;
   readonly term: Term;
   readonly losses: readonly Loss[];
-  /** Entries between the first and the last that are missing. */
+  /** The number of missing entries between the first and the last. */
   readonly missing: number;
 }
 
 interface Read {
   readonly entries: Entry[];
   readonly losses: Loss[];
-  /** The newest of the snapshots. */
+  /** The newest readable snapshot. */
   snapshot: Pick<SnapshotMeta, 'index' | 'config'> | undefined;
   lastIndex: LogIndex;
   term: Term;
@@ -60,7 +61,7 @@ interface Read {
 
 const noConfig = { config: undefined, index: 0 };
 
-/** @param cell whose log it is, if that is known from elsewhere. */
+/** @param cell The cell that the log belongs to, if known from another source. */
 export function salvageLog(disk: DiskReader, cell: CellId | '', node: NodeId | '' = ''): Salvaged {
   const { segments, snapshots } = listStorage(disk);
   const read: Read = { entries: [], losses: [], snapshot: undefined, lastIndex: 0, term: 0 };
@@ -85,7 +86,7 @@ export function salvageLog(disk: DiskReader, cell: CellId | '', node: NodeId | '
   return { ...best!, config, configIndex, lastIndex, term, losses };
 }
 
-/** @returns sequence of the last whole frame. */
+/** Reads the intact frames of a segment, and returns the sequence number of the last one. */
 function readSegment(disk: DiskReader, file: string, before: number, read: Read): number {
   const bytes = bytesOf(disk, file, read.losses);
   let sequence = before;
@@ -103,7 +104,7 @@ function readSegment(disk: DiskReader, file: string, before: number, read: Read)
       at = end;
       continue;
     }
-    // The length of a whole header is trusted, so that nothing in its payload passes for a frame.
+    // Trust the length in an intact header, so that payload bytes are not mistaken for a frame.
     const from = header === undefined ? at + 1 : Math.min(end, bytes.length);
     const next = findFrame(bytes, from, sequence);
     const to = next === -1 ? bytes.length : next;
@@ -180,7 +181,10 @@ function plainOf(section: Uint8Array | undefined): Plain | undefined {
   }
 }
 
-/** In place of one that is lost: the cell without sessions, request keys and learned durations. */
+/**
+ * Builds a substitute for a lost snapshot header: the cell without sessions, request keys or
+ * learned durations.
+ */
 function headerAt(index: LogIndex, cell: CellId | ''): Plain | undefined {
   if (cell === '') return undefined;
   const state = createCell(cellHooks);
@@ -209,7 +213,7 @@ function replay(
   let missing = 0;
   for (const entry of entries) {
     if (entry.index <= state.appliedIndex) continue;
-    // The first entry is lost, and without it nothing that follows is heard.
+    // The genesis entry is lost. Recreate it, because the reducer ignores all commands without it.
     if (state.cellId === '' && entry.kind !== 'genesis' && cell !== '')
       found(state, cell, node, timeOf(entries));
     missing += entry.index - state.appliedIndex - 1;
@@ -227,7 +231,7 @@ function replay(
   return { state, missing };
 }
 
-/** Wall ms of the first command that can be read. */
+/** Returns the timestamp of the first readable command, in Unix milliseconds. */
 function timeOf(entries: readonly Entry[]): number {
   for (const entry of entries) {
     const command = entry.kind === 'command' ? commandOf(entry) : undefined;

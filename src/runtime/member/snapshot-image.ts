@@ -1,6 +1,6 @@
 /**
- * A cell's state as snapshot sections: the header first, then one section per run. A run that did not change since the
- * last snapshot is not encoded again.
+ * Converts a cell's state to and from snapshot sections: the header, then one section per run. A
+ * run that has not changed since the last snapshot is not encoded again.
  */
 import type { CellMutant } from '../../core/cell/spec/mutants.ts';
 import type { CellId, LogIndex, RunNumber } from '../../core/lib/ids.ts';
@@ -47,7 +47,7 @@ function joined(parts: readonly Uint8Array[]): Uint8Array {
 
 export interface CapturedSnapshot {
   readonly meta: SnapshotMeta;
-  /** The header of the state, then one for each run. */
+  /** The header section, followed by one section per run. */
   readonly sections: readonly Uint8Array[];
 }
 
@@ -56,13 +56,13 @@ interface Encoded {
   readonly bytes: Uint8Array;
 }
 
-/** Steps (`Slice`) for a run besides its encoding. */
+/** The cost of a run in `Slice` steps, excluding its encoding. */
 const SECTION_STEPS = 5;
 
 export class SnapshotImage {
   #runs = new Map<RunNumber, Encoded>();
 
-  /** Nothing may be applied to `state` before the last slice. */
+  /** Encodes the state. No entry may be applied to `state` until the generator finishes. */
   *encode(state: CellState, slice: Slice): Generator<undefined, Uint8Array[]> {
     const { header, runs } = toSections(state);
     const sections = [yield* encodePlainInSlices(header, slice)];
@@ -87,7 +87,7 @@ function* encodeRun(
   return { revision, bytes: yield* encodePlainInSlices(yield* plainInSlices(slice), slice) };
 }
 
-/** Which cell a snapshot is of, and what that was before, by its first section. */
+/** Reads the ID of a snapshot's cell, and of its predecessors, from the header section. */
 export function headOf(section: Uint8Array | undefined): {
   readonly cellId: CellId | '';
   readonly former: readonly CellId[];
@@ -101,7 +101,11 @@ export function headOf(section: Uint8Array | undefined): {
   }
 }
 
-/** The state that these sections hold; an empty cell for none. @param mutants test-only. @throws SkeinError LOG_DAMAGED */
+/**
+ * Decodes the state from snapshot sections, or returns an empty cell if there are none.
+ * @param mutants For tests only.
+ * @throws SkeinError LOG_DAMAGED
+ */
 export function restoreImage(
   sections: readonly Uint8Array[] | undefined,
   mutants?: Mutants<CellMutant>,

@@ -1,6 +1,6 @@
 /**
- * Finds out how many copies retained blobs have by asking the nodes. The log cannot tell: it records
- * no holders of logs and submitted files, and never learns of an eviction or an emptied disk.
+ * Counts the copies of retained blobs by querying the nodes. The Raft log is not enough: it records
+ * no holders for module logs and submitted files, and no evictions or wiped disks.
  */
 import { isRecorded, itemOf } from '../../../core/cell/state/copies.ts';
 import { blobsOfOutcome } from '../../../core/cell/spec/files.ts';
@@ -26,23 +26,25 @@ export interface AuditInit {
   readonly context: NodeContext;
   readonly inventory: Pick<InventoryRequests, 'ask' | 'canAsk'>;
   readonly state: () => CellState;
-  /** How long ago the run ended, in ms; 0 for a live run. */
+  /** Returns how long ago the run finished, in milliseconds; 0 for an unfinished run. */
   readonly ageOf: (run: RunRecord) => number;
   readonly shortfall: Shortfall;
   /** Corrects the holders that the log records. */
   readonly record: (changes: readonly HolderItem[]) => void;
-  /** Called when a node with a session did not answer, so that the counts may be too low. */
+  /** Called when a node with a session did not respond, so the counts may be too low. */
   readonly incomplete: () => void;
 }
 
-/** A run, and the position of one of its modules or SUBMITTED. */
+/** A run, and the index of one of its modules or SUBMITTED. */
 export type Owner = readonly [run: RunRecord, module: number];
 
 interface Item {
   readonly run: RunRecord;
   readonly module: number;
   readonly blobs: readonly RetainedBlob[];
-  /** The artifacts when the nodes were asked. Answers say nothing about a later result. */
+  /**
+   * The module's artifacts at the time of the query. The responses do not apply to a later result.
+   */
   readonly files: Outcome['files'];
   readonly asked: Set<NodeId>;
   readonly answers: Map<NodeId, Stock>;
@@ -50,9 +52,9 @@ interface Item {
 
 export class Audit {
   readonly #init: AuditInit;
-  /** Nodes that did not answer are not waited for again before this time (monotonic ms). */
+  /** Unresponsive nodes, which are not queried again before this time (monotonic ms). */
   readonly #silentUntil = new Map<NodeId, number>();
-  /** Counts the audits of all runs. */
+  /** The number of full audits started so far. */
   #number = 0;
   /** The value of `#number` when a retained blob was last found on no node. */
   #missingIn = -1;
@@ -105,7 +107,10 @@ export class Audit {
     return wait((done) => void this.#init.context.after(AUDIT_PAUSE_MS, done));
   }
 
-  /** The likely holders are asked first, so that most nodes of a large cluster need not be. */
+  /**
+   * Audits one batch. The likely holders are queried first, so that most nodes of a large cluster
+   * need not be.
+   */
   *#check(batch: readonly Item[]): Flow {
     if (batch.length === 0) return;
     const nodes = [...this.#init.state().sessionOfNode.keys()];
@@ -131,7 +136,7 @@ export class Audit {
 
   *#askNode(node: NodeId, items: readonly Item[]): Flow {
     const { context, inventory, incomplete } = this.#init;
-    // A worker of an earlier version cannot answer, so its copies are not counted.
+    // A worker with an older version cannot answer, so its copies are not counted.
     if (context.isThere(node) && !inventory.canAsk(node)) return;
     if ((this.#silentUntil.get(node) ?? 0) > context.now()) return incomplete();
     const blobs = new Map<string, InventoryBlob>();
@@ -182,8 +187,9 @@ export class Audit {
   }
 
   /**
-   * Reruns, the result cache and `module list` go by the holders in the log. While a run is live,
-   * `Copies` removes holders and confirms reused results, so that is left to it.
+   * Returns the corrections to a module's holders in the log, which reruns, the result cache and
+   * `module list` rely on. While a run is unfinished, removing holders and confirming reused
+   * results is left to `Copies`.
    */
   #holderChanges({ run, module: index, files, answers }: Item): HolderItem[] {
     const module = run.modules[index];
@@ -210,7 +216,9 @@ export function* ownersOf(runs: Iterable<RunRecord>): Generator<Owner> {
     for (let module = -1; module < run.modules.length; module++) yield [run, module];
 }
 
-/** The nodes that the log names, or else those to which copies go first. */
+/**
+ * Returns the holders recorded in the log, plus the preferred copy targets if too few are recorded.
+ */
 function likelyHolders({ run, module, blobs }: Item, nodes: readonly NodeId[]): readonly NodeId[] {
   if (nodes.length <= COPIES) return nodes;
   const named = nodes.filter((node) => blobs.some(({ holders }) => holders.includes(node)));

@@ -13,18 +13,21 @@ export interface CopyRoundInit extends Pick<
   AuditInit,
   'context' | 'inventory' | 'state' | 'ageOf' | 'shortfall'
 > {
-  /** Nodes that may be given copies. */
+  /** Returns the nodes that may receive copies. */
   readonly targets: () => ReadonlySet<NodeId>;
   readonly copied: (blob: ShortBlob) => void;
 }
 
 export interface RoundResult {
-  /** Blobs that still have one copy, and how many of them no other node has space for. */
+  /**
+   * The number of blobs that still have one copy. `noSpace` counts those that no other node has
+   * space for.
+   */
   left: number;
   noSpace: number;
 }
 
-/** Blobs that go from one node to another. */
+/** Blobs to copy from one node to another. */
 interface Batch {
   readonly target: NodeId;
   readonly source: NodeId;
@@ -34,7 +37,7 @@ interface Batch {
 
 export class CopyRound {
   readonly #init: CopyRoundInit;
-  /** The last answer of each node that takes part in this round. */
+  /** The last response from each node that participates in this round. */
   readonly #stocks = new Map<NodeId, Stock>();
   readonly #batches = new Map<string, Batch>();
   readonly #result: RoundResult = { left: 0, noSpace: 0 };
@@ -58,7 +61,10 @@ export class CopyRound {
     return this.#result;
   }
 
-  /** @returns the batch that the blob was added to; undefined when no node can take it. */
+  /**
+   * Adds a blob to the batch for its target node. Returns the batch, or undefined if no node can
+   * store the blob.
+   */
   #add(blob: ShortBlob): Batch | undefined {
     const { state, ageOf, targets } = this.#init;
     const { cid, tree, size, holder: source } = blob;
@@ -106,7 +112,10 @@ export class CopyRound {
     }
   }
 
-  /** A node that does not answer takes no further part in this round. */
+  /**
+   * Sends an inventory request. A node that does not respond is excluded from the rest of the
+   * round.
+   */
   *#ask(
     node: NodeId,
     blobs: readonly InventoryBlob[],

@@ -1,7 +1,8 @@
 /**
  * Restores the second copy of every retained artifact, log and submitted file in the background.
- * This class decides when to audit and when to copy. An audit fills the shortfall, and a copy round
- * empties it. Nothing of this is in the log: a new leader begins with an audit of all runs.
+ * This class decides when to audit and when to copy: an audit finds under-replicated blobs, and a
+ * copy round repairs them. None of this state is in the log, so a new leader starts with an audit
+ * of all runs.
  */
 import { isRunFinal, type RunRecord } from '../../../core/cell/state/state.ts';
 import type { CellEvent, Command, HolderItem } from '../../../core/cell/spec/types.ts';
@@ -32,7 +33,7 @@ export interface RepairInit extends Pick<
   CopyRoundInit,
   'context' | 'inventory' | 'state' | 'targets'
 > {
-  /** How long ago a run ended that has this `finishedAt`, in ms. */
+  /** Returns how long ago a run with this `finishedAt` finished, in milliseconds. */
   readonly ageOf: (finishedAt: number) => number;
   readonly propose: (command: Command) => void;
   readonly stamp: () => number;
@@ -57,7 +58,10 @@ export class Repair {
   #retryMs = REPAIR_RETRY_MIN_MS;
   #isAuditing = false;
   #isCopying = false;
-  /** Counts the events that make the totals unreliable, and how many of them an audit has covered. */
+  /**
+   * Counts the events that invalidate the totals. `#upsetsAudited` is how many of them an audit has
+   * covered.
+   */
   #upsets = 1;
   #upsetsAudited = 0;
   #lastRound: RoundResult | undefined;
@@ -87,11 +91,11 @@ export class Repair {
     this.#stopped = true;
   }
 
-  /** Undefined until all members run a version that can be audited. */
+  /** The replication totals; undefined until all members run a version that supports audits. */
   get replication(): Replication | undefined {
     if (!this.#isActive) return undefined;
     const { single, offline } = this.#shortfall;
-    // An empty directory is a list of no files, and still must not count as nothing.
+    // An empty directory is a list with no files, but must still show up in the count.
     const filesOf = ({ blobs, files }: typeof single): number => Math.max(files, Math.sign(blobs));
     const bytesOf = ({ bytes }: typeof single): number =>
       Math.min(Math.max(0, bytes), Number.MAX_SAFE_INTEGER);
@@ -153,7 +157,10 @@ export class Repair {
     this.#disconnected.add(node);
   }
 
-  /** @param count how many blobs the node has evicted, deleted or found damaged since it started. */
+  /**
+   * Handles a node's keepalive.
+   * @param count How many blobs the node has evicted, deleted or found corrupt since it started.
+   */
   keepalive(node: NodeId, count: number): void {
     this.#disconnected.delete(node);
     if (count === (this.#lostBlobs.get(node) ?? 0)) return;
@@ -162,8 +169,8 @@ export class Repair {
   }
 
   /**
-   * Copies at once what only this node has, because it is about to leave.
-   * @returns how many blobs it should stay for; 0 when they cannot be copied anywhere.
+   * Immediately copies the blobs that exist only on a leaving node.
+   * @returns How many blobs the node should wait for; 0 if they cannot be copied anywhere.
    */
   handOver(node: NodeId): number {
     const isHopeless = this.#init.targets().size === 0 || (this.#lastRound?.left ?? 0) > 0;
@@ -198,7 +205,7 @@ export class Repair {
     run(flow, { done, wanted: () => !this.#stopped });
   }
 
-  /** Audits everything at once, because nodes or runs have come or gone. */
+  /** Schedules an immediate full audit, after nodes or runs were added or removed. */
   #upset(): void {
     this.#upsets++;
     this.#auditAt = 0;
@@ -221,7 +228,10 @@ export class Repair {
     this.#changesAt = Math.min(this.#changesAt, this.#init.context.now() + AUDIT_SETTLE_MS);
   }
 
-  /** A run that ends may have replaced results and logs that were counted while it was live. */
+  /**
+   * Drops the blobs that a finished run no longer refers to. It may have replaced results and logs
+   * that were counted while it ran.
+   */
   #dropUnreferenced(number: RunNumber): void {
     const record = this.#init.state().runs.get(number);
     if (record === undefined) return;
@@ -273,7 +283,7 @@ export class Repair {
       result.left === 0 ? REPAIR_RETRY_MIN_MS : Math.min(REPAIR_RETRY_MAX_MS, 2 * this.#retryMs);
   }
 
-  /** The audit that follows records the new holder in the log. */
+  /** Marks a blob as repaired, and schedules an audit that records the new holder in the log. */
   #copied(blob: ShortBlob): void {
     this.#shortfall.delete(blob);
     this.#change(blob.run, blob.module);

@@ -6,18 +6,18 @@ import { keyOf } from '../../blobs/inventory-requests.ts';
 export interface ShortBlob extends BlobRef {
   readonly size: number;
   readonly files: number;
-  /** The only node that has it. */
+  /** The only node that has the blob. */
   readonly holder: NodeId;
-  /** Whether that node could not be asked, so that there is no copy to fetch from. */
+  /** Whether the holder could not be queried, so there is no source to copy from. */
   readonly offline: boolean;
-  /** The newest run that refers to it, and the module of that run. */
+  /** The newest run that refers to the blob. `module` is the referring module in that run. */
   readonly run: RunNumber;
   readonly module: number;
-  /** Whether other modules refer to it as well. */
+  /** Whether other modules also refer to the blob. */
   readonly shared: boolean;
-  /** The number of the last audit that found it. */
+  /** The number of the last audit that found the blob. */
   readonly audit: number;
-  /** Nodes that failed to copy it. They are asked again when all others have failed, too. */
+  /** Nodes that failed to copy the blob. They are tried again once all others have failed too. */
   failed?: readonly NodeId[];
 }
 
@@ -27,7 +27,10 @@ interface Total {
   bytes: number;
 }
 
-/** It never has more entries than the state has blobs, so the retention limits bound it. */
+/**
+ * The set of under-replicated blobs. It has at most one entry per blob in the state, so the
+ * retention limits bound its size.
+ */
 export class Shortfall {
   readonly single: Total = { blobs: 0, files: 0, bytes: 0 };
   readonly offline: Total = { blobs: 0, files: 0, bytes: 0 };
