@@ -1,6 +1,6 @@
 /**
- * Test-only switches of the runtime: each breaks one promise in the way its sentence says, and the simulator must notice
- * (`npm run sim:mutants`). The build folds them away.
+ * Test-only switches for the runtime. Each one introduces the bug that it describes, and the
+ * simulator must detect it (`npm run sim:mutants`). The build removes them.
  */
 export const runtimeMutants = [
   {

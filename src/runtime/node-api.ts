@@ -1,4 +1,4 @@
-/** The promise face of a node (api.ts) over the callbacks of the runtime. */
+/** Implements the promise-based `NodeApi` (api.ts) on top of the runtime's callbacks. */
 import { absentNodes } from '../core/cell/rules/diverged-cells.ts';
 import type { NodeId, RunId } from '../core/lib/ids.ts';
 import { nodeOfMember } from '../core/lib/ids.ts';
@@ -63,7 +63,7 @@ import { tablesUnavailable } from './client/tables.ts';
 import { oneByOne } from './client/events/watch.ts';
 import { writeId } from './client/write-ids.ts';
 
-/** Before a run that is to be watched is asked for again. */
+/** The delay before retrying the lookup of a run to follow. */
 const RETRY_MS = 1000;
 
 const STRONG = { consistency: 'strong' } as const;
@@ -90,7 +90,7 @@ interface Resolved extends RunPlace {
 
 export class RuntimeNodeApi implements NodeApi {
   readonly #runtime: NodeRuntime;
-  /** The write id of the last `recoverCluster` that made this node take over. */
+  /** The write ID of the last `recoverCluster` call that made this node take over. */
   #takeoverWrite = '';
 
   constructor(runtime: NodeRuntime) {
@@ -129,7 +129,7 @@ export class RuntimeNodeApi implements NodeApi {
     return { runId: answer.runId, requestKey, duplicate: answer.duplicate };
   }
 
-  /** By name, or by a beginning of it that no other module has. */
+  /** Resolves module names, or unique prefixes of them, to indexes. */
   async #positions(run: RunId, names: readonly string[]): Promise<number[]> {
     return (await this.#read('modulePositions', { run, modules: names }, {})) as number[];
   }
@@ -167,7 +167,8 @@ export class RuntimeNodeApi implements NodeApi {
   cancel(run: string, reason = '', options: WriteOptions = {}): Promise<Warned<RunSummary>> {
     return this.#withKey(options, async (key) => {
       const found = await this.#resolve(run);
-      // The reducer recognises a repeat for a live run, which saves a request to the leader.
+      // For an unfinished run the reducer detects a repeat itself, which saves a query to the
+      // leader.
       if (found.final || isLatest(run)) {
         const earlier = await this.#earlierRun(options, 'cancel', run, found);
         if (earlier !== undefined) return this.#warned(await this.summary(earlier, STRONG));
@@ -187,7 +188,8 @@ export class RuntimeNodeApi implements NodeApi {
         late = error;
       });
       const now = await this.summary(found.runId, STRONG);
-      // In a cell that records no writes, a first attempt whose answer was lost may have cancelled the run.
+      // In a cell that does not record write IDs, an earlier attempt whose response was lost may
+      // have cancelled the run.
       if (
         late !== undefined &&
         (now.phase !== 'cancelled' || (await this.#accepted(options, ['cancel'])) !== null)
@@ -268,7 +270,7 @@ export class RuntimeNodeApi implements NodeApi {
         ...options,
       })) as unknown as RowView[];
     } catch (error) {
-      // A leader of an earlier version does not know the query or the table.
+      // An older leader does not support the query or the table.
       const isOld =
         isSkeinError(error, 'REQUEST_INVALID') || isSkeinError(error, 'VERSION_MISMATCH');
       throw isOld ? tablesUnavailable() : error;
@@ -305,7 +307,8 @@ export class RuntimeNodeApi implements NodeApi {
     const { type, table, key, row } = request;
     return this.#withKey(options, async (requestKey) => {
       checkRowAddress(checkedTable(table), key, row);
-      // Another value is another operation, so a reused key cannot swallow it.
+      // The value is part of the write ID, so that a write with a reused key and a different value
+      // is not ignored.
       const operation = [type, table, key, row, type === 'put' ? request.value : ''];
       await this.#write({ ...request, write: writeId(requestKey, operation) }).catch(
         (error: unknown) => {
@@ -335,7 +338,7 @@ export class RuntimeNodeApi implements NodeApi {
     const json = await this.#explained('explainQueue', null, signal).then(
       (answer) => answer.json,
       (error: unknown) => {
-        // A leader of an earlier version does not know how: this node tells what it knows.
+        // An older leader does not support this query, so answer from the local state.
         if (!isSkeinError(error, 'REQUEST_INVALID')) throw error;
         return this.#read('explainQueue', null, { consistency: 'local', ...given });
       },
@@ -363,7 +366,7 @@ export class RuntimeNodeApi implements NodeApi {
     options: LogOptions = {},
   ): AsyncGenerator<LogEvent, void, void> {
     const { signal } = options;
-    // The same run all the time, though another one may be submitted meanwhile.
+    // Resolve `latest` once, so that the stream stays with this run if another is submitted.
     const id = isLatest(run) ? (await this.summary(run)).runId : run;
     const follower = this.#runtime.logs.follow(id, module, options);
     try {
@@ -377,7 +380,10 @@ export class RuntimeNodeApi implements NodeApi {
     }
   }
 
-  /** The leader knows who answers. Without one this node tells what it knows. */
+  /**
+   * Sends a query to the leader, which knows which nodes are responsive. Without a leader, it is
+   * answered from the local state.
+   */
   async #explained(
     query: string,
     argument: Json,
@@ -406,7 +412,7 @@ export class RuntimeNodeApi implements NodeApi {
   async runList({ signal, consistency, ...list }: RunListOptions): Promise<RunList> {
     const options = { ...(signal && { signal }), ...(consistency && { consistency }) };
     const answer = await this.#read('runs', { limit: 0, phase: '', list }, options);
-    // A node of a version that knows no such lists gives all its runs.
+    // An older node ignores the list options and returns all its runs.
     return Array.isArray(answer) ? listOfViews(answer, list) : (answer as unknown as RunList);
   }
 
@@ -430,7 +436,10 @@ export class RuntimeNodeApi implements NodeApi {
     return (await this.#read('table', run, options)) as unknown as RunTable;
   }
 
-  /** A run that this node's state does not know yet may have been accepted a moment ago: then the leader is asked. */
+  /**
+   * Resolves a run. A run missing from the local state may have just been accepted, so the leader
+   * is asked too.
+   */
   async #resolve(run: string, options: ReadOptions = {}): Promise<Resolved> {
     for (;;) {
       const { cell } = this.#runtime;
@@ -439,7 +448,10 @@ export class RuntimeNodeApi implements NodeApi {
     }
   }
 
-  /** Asks for something by the number of a run; anew when this node has come into another cell, where it has another one. */
+  /**
+   * Performs a request that needs a run's number. If this node changes cells, the number is
+   * resolved again and the request is repeated.
+   */
   async #ofRun<T>(found: Resolved, ask: (number: Resolved['number']) => Promise<T>): Promise<T> {
     for (let place = found; ; place = await this.#resolve(found.runId, { consistency: 'strong' })) {
       if (place.cell !== this.#runtime.cell) continue;
@@ -455,7 +467,10 @@ export class RuntimeNodeApi implements NodeApi {
     return promise<void>(undefined, (done) => this.#runtime.write(request, done));
   }
 
-  /** Performs a write under the caller's key or a new one, and names the key if the outcome is unknown. */
+  /**
+   * Performs a write with the caller's request key or a new one. If the outcome is unknown, the
+   * error includes the key.
+   */
   async #withKey<T>(options: WriteOptions, perform: (key: string) => Promise<T>): Promise<T> {
     const requestKey = options.requestKey ?? this.#newKey();
     try {
@@ -472,8 +487,8 @@ export class RuntimeNodeApi implements NodeApi {
   }
 
   /**
-   * Returns the run id, or '' for another target, of each accepted write with this key and operation.
-   * Returns null if the caller gave no key or the cell records no writes.
+   * Returns the run ID, or '' for other targets, of each accepted write with this key and
+   * operation. Returns null if the caller gave no key or the cell does not record writes.
    */
   async #accepted(
     { requestKey }: WriteOptions,
@@ -485,7 +500,7 @@ export class RuntimeNodeApi implements NodeApi {
         | RunId[]
         | null;
     } catch (error) {
-      // A leader of an earlier version does not know the query.
+      // An older leader does not support this query.
       if (isSkeinError(error, 'REQUEST_INVALID')) return null;
       throw error;
     }
@@ -496,8 +511,8 @@ export class RuntimeNodeApi implements NodeApi {
   }
 
   /**
-   * Returns the run that an earlier copy of this request was applied to, if there was one.
-   * @param found the run that `name` leads to now.
+   * Returns the run that an earlier attempt of this request was applied to, if any.
+   * @param found The run that `name` resolves to now.
    */
   async #earlierRun(
     options: WriteOptions,
@@ -555,7 +570,7 @@ export class RuntimeNodeApi implements NodeApi {
         (found) => {
           if (!ended) end = this.#runtime.followers.follow(found, afterSequence, listener);
         },
-        // Nobody could be asked: that passes. A run that nobody knows has no events.
+        // Retry if no node could be queried, which is temporary. An unknown run has no events.
         (error: unknown) =>
           void (
             isSkeinError(error, 'RUN_NOT_FOUND') || this.#runtime.context.after(RETRY_MS, begin)
@@ -581,7 +596,7 @@ export class RuntimeNodeApi implements NodeApi {
     const { final, summary } = found;
     if (!final) await this.#final(found, signal);
     const view = await this.run(summary.runId);
-    // The leader may have told of the end before this node's own copy knows it.
+    // The leader may have reported the end of the run before the local replica applied it.
     return isFinalPhase(view.phase)
       ? view
       : await this.run(summary.runId, { consistency: 'strong' });
@@ -622,7 +637,7 @@ export class RuntimeNodeApi implements NodeApi {
     const nodes = this.nodes();
     const { name = nodeId } = nodes.find((known) => known.nodeId === nodeId) ?? {};
     const { voters, standbys, leaderId } = this.status();
-    // Who keeps no log knows the voters by what they say of themselves.
+    // If no voter list is available, use the roles in the node list.
     const seats =
       voters.length > 0
         ? voters
@@ -657,7 +672,10 @@ export class RuntimeNodeApi implements NodeApi {
     });
   }
 
-  /** The write id uses the name as given, because a node that was vouched for may no longer be known. */
+  /**
+   * Confirms that a node is off. The write ID uses the name as given, because a fenced node may no
+   * longer be resolvable on a retry.
+   */
   vouch(node: string, by: string, options: WriteOptions = {}): Promise<void> {
     const operation = ['vouch', node];
     return this.#withKey(options, async (key) => {
@@ -687,8 +705,9 @@ export class RuntimeNodeApi implements NodeApi {
       await promise<void>(undefined, (done) => this.#runtime.recoverCluster(done, write));
       if (!takesOver) return;
       this.#takeoverWrite = write;
-      // A takeover is no log command. Deleting a key that cannot exist records its write id for the
-      // other nodes. If that fails, a repeat through one of them is refused and changes nothing.
+      // A takeover is not a log command, so record its write ID for the other nodes by deleting a
+      // key that cannot exist. If that fails, a retry through another node is rejected and changes
+      // nothing.
       this.#runtime.write(
         { type: 'delete', table: 'pauses', key: '', row: '', write },
         () => undefined,
@@ -720,7 +739,8 @@ export class RuntimeNodeApi implements NodeApi {
     const { context } = this.#runtime;
     return new Promise((resolve) => {
       if (context.stopped) return resolve();
-      // Of several calls only the first to finish is called back, because it stops the node.
+      // With concurrent calls, only the first to finish gets its callback, because it stops the
+      // node.
       context.onStop(resolve);
       this.#runtime.leave(options.now === true, resolve);
     });
@@ -800,7 +820,8 @@ export class RuntimeNodeApi implements NodeApi {
     if (host.leader !== undefined) return host.leader.replication;
     const reported = told.replication(cell);
     if (reported !== undefined || current === undefined) return reported;
-    // A node that has just joined must not call files safe before the leader has said so.
+    // A node that has just joined must not report files as replicated before the leader confirms
+    // it.
     const { level, runs } = current.state;
     return level < INVENTORY_LEVEL ? undefined : { ...NOT_COUNTED, checking: runs.size > 0 };
   }
@@ -840,7 +861,10 @@ export class RuntimeNodeApi implements NodeApi {
   }
 }
 
-/** Which run that is, a node that is a moment behind would tell wrong. */
+/**
+ * Whether a query refers to the `latest` run, which a slightly stale node would resolve
+ * incorrectly.
+ */
 function asksForLatest(argument: Json): boolean {
   const { run = argument } = (argument ?? {}) as { readonly run?: Json };
   return typeof run === 'string' && isLatest(run);

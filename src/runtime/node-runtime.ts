@@ -1,6 +1,7 @@
 /**
- * One node: finds others, belongs to one cell at a time, works for it, holds its log when asked to, leads it when elected.
- * The same class runs in production and in the simulator.
+ * A node. It discovers its peers, belongs to one cell at a time, runs that cell's modules, stores
+ * its log when made a member and leads it when elected. The same class runs in production and in
+ * the simulator.
  */
 import type { CellId, LogIndex, NodeId, RunId, RunNumber } from '../core/lib/ids.ts';
 import type { CellEvent, Json, RunSpec } from '../core/cell/spec/types.ts';
@@ -49,13 +50,13 @@ import { UseHistory } from './cluster/use-history.ts';
 import { toldTroubles } from './cluster/told-troubles.ts';
 import { Worker } from './worker/worker.ts';
 
-/** How long a client's write may look for a leader before its outcome is reported as unknown. */
+/** How long a client's write is retried before its outcome is reported as unknown. */
 const WRITE_TIMEOUT_MS = 30_000;
 
-/** Elections that are remembered. */
+/** The number of past leaders to remember. */
 const LEADERS_KEPT = 100;
 
-/** After these events the cell may have become established, which its beacon has to say. */
+/** Events that can make the cell established, which its beacon must then announce. */
 const establishes: ReadonlySet<CellEvent['type']> = new Set([
   'runSubmitted',
   'nodeDrain',
@@ -174,7 +175,7 @@ export class NodeRuntime {
     });
   }
 
-  // ── Parts, and what each asks of the others ────────────────────────────────────────────────────────────────────
+  // ── Component wiring ──
 
   #newDiscovery(): Discovery {
     const finder = this.#finder;
@@ -298,9 +299,12 @@ export class NodeRuntime {
     });
   }
 
-  // ── Life ───────────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Lifecycle ──
 
-  /** Recovers what is on disk and begins to listen. @throws SkeinError LOG_NEWER, DISK_FAILED when the log cannot be read at all. */
+  /**
+   * Recovers the on-disk state and starts listening.
+   * @throws SkeinError LOG_NEWER or DISK_FAILED if the log cannot be read at all.
+   */
   start(): void {
     const { transport } = this.context.ports;
     this.host.recover();
@@ -326,7 +330,7 @@ export class NodeRuntime {
     );
   }
 
-  /** Ends at once, without a word to others. */
+  /** Stops immediately, without notifying other nodes. */
   stop(): void {
     this.#gateway.stop();
     this.host.stop();
@@ -334,7 +338,10 @@ export class NodeRuntime {
     this.context.ports.transport.stop();
   }
 
-  /** Finishes (or, `now`, hands back) what runs, leaves the cell in good order, then stops. */
+  /**
+   * Waits for the running modules, or requeues them if `now` is set, then leaves the cell
+   * gracefully and stops.
+   */
   leave(now: boolean, done: () => void): void {
     this.#finder.stop();
     this.#leaver.leave(now, () => {
@@ -351,8 +358,9 @@ export class NodeRuntime {
   }
 
   /**
-   * The own copy of the state, for reads that may be a little behind. Not that of a member that was left out of the
-   * configuration while it was away: the leader goes on answering this node, and sends it nothing of the log any more.
+   * The local replica, if it can serve slightly stale reads. It cannot if this member was removed
+   * from the configuration while offline: the leader then answers its keepalives but no longer
+   * sends it the log.
    */
   get current(): Replica | undefined {
     const { replica } = this;
@@ -368,7 +376,10 @@ export class NodeRuntime {
     return leftOut ? undefined : replica;
   }
 
-  /** Whether a leader with a majority is heard: by its log or, where there is none, by its answers. */
+  /**
+   * Whether this node is in contact with a leader that has a quorum, through Raft or, without a
+   * log, through keepalive replies.
+   */
   get hearsMajority(): boolean {
     if (this.current !== undefined) return this.host.hearsLeader();
     return (
@@ -377,17 +388,20 @@ export class NodeRuntime {
     );
   }
 
-  /** Of when that is which this node knows, ms since 1970; undefined while it hears a majority, or if it knows nothing. */
+  /**
+   * When this node's state was last current, in Unix milliseconds; undefined while it is in contact
+   * with a quorum or has no state.
+   */
   get asOf(): number | undefined {
     if (this.cell === '' || this.hearsMajority) return undefined;
     const { clock } = this.context.ports;
     const silentMs = Math.min(this.host.leaderSilentMs, this.told.silentMs(clock.now()));
     if (Number.isFinite(silentMs)) return Math.round((clock.wall() - silentMs) / 1000) * 1000;
-    // It was cut off when it started: its log says how old it is.
+    // The node has had no contact since it started, so use the last timestamp in its log.
     return this.replica?.state.now;
   }
 
-  /** Cell that this node works for; '' while it seeks. */
+  /** The cell that this node works for; '' while it is searching. */
   get cell(): CellId | '' {
     return this.#finder.cell;
   }
@@ -404,7 +418,7 @@ export class NodeRuntime {
     return this.#load;
   }
 
-  /** How much of it is left; undefined where nobody looks. */
+  /** The host's memory and disk usage; undefined if it is not measured. */
   get machineRoom(): MachineRoom | undefined {
     return this.#machineRoom;
   }
@@ -434,14 +448,17 @@ export class NodeRuntime {
     });
   }
 
-  /** Records a cancel, a pause, a drain or any other write that makes no run. */
+  /** Performs a write that creates no run, such as a cancel, pause or drain. */
   write(request: WriteRequest, done: GatewayDone<void>): void {
     this.#gateway.write(request, WRITE_TIMEOUT_MS, done);
   }
 
-  /** Goes on with all runs, since somebody says that whoever is out of reach is gone for good. */
+  /**
+   * Continues all runs, because an operator has declared the unreachable nodes permanently lost.
+   */
   recoverCluster(done: GatewayDone<void>, write = this.context.newWriteId()): void {
-    // The phase lags behind a leader that has just been elected, and its cell must not lose a voter.
+    // The phase lags behind a newly elected leader, whose cell must not lose this voter to a
+    // takeover.
     const isStalled = this.phase === 'stalled' && !this.host.hearsLeader();
     if (!isStalled) return this.write({ type: 'insist', write }, done);
     if (this.host.restorable !== undefined) {
@@ -467,12 +484,12 @@ export class NodeRuntime {
     this.#gateway.rerun(request, WRITE_TIMEOUT_MS, done);
   }
 
-  /** From this node's own copy of the state where that will do; from the leader if `strong`. */
+  /** Answers a query from the local replica if possible, or from the leader if `strong` is set. */
   read(query: string, argument: Json, strong: boolean, done: GatewayDone<Json>): void {
     this.#reads.read(query, argument, strong, done);
   }
 
-  // ── What happens ───────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Event handlers ──
 
   #peerUp(peer: NodeId, bootId: string): void {
     this.discovery.greet(peer);

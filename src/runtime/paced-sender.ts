@@ -1,7 +1,8 @@
 /**
- * Sends large payloads on the work channel with back-pressure (PROTOCOL §2). A payload is a sequence of messages, and the
- * next one is queued only while little is waiting for that peer. The channel's queue therefore never overflows, and
- * keepalives and results, which are sent directly, wait behind one window at most.
+ * Sends large payloads on the work channel with back-pressure. A payload is a sequence of messages,
+ * and the next one is queued only while the peer's queue is short. The queue therefore never
+ * overflows, and keepalives and results, which are sent directly, wait behind one window at most.
+ * See docs/internals/raft.md.
  */
 import type { NodeId } from '../core/lib/ids.ts';
 import { mutant } from '../core/lib/mutants.ts';
@@ -9,15 +10,24 @@ import type { Timer } from '../ports/clock.ts';
 import type { WorkMessage } from '../protocol/messages.ts';
 import type { NodePorts, NodeRuntimeInit } from './init.ts';
 
-/** The payload of one message of a transfer. */
+/** The payload size of one message of a transfer. */
 export const SLICE_BYTES = 64 * 1024;
-/** The next message is queued while less than this is waiting for the peer. */
+/** The next message is queued only while the peer's queue is smaller than this. */
 const WINDOW_BYTES = 2 * SLICE_BYTES;
-/** The window grows to this while the link empties it between two turns, so that a busy node still fills a fast link. */
+/**
+ * The window grows up to this size while the link drains it between turns, so that a busy node can
+ * still fill a fast link.
+ */
 const WINDOW_BYTES_MAX = 8 * SLICE_BYTES;
-/** Transfers of several messages that share a link at a time. The receiver holds an incomplete payload for each. */
+/**
+ * The maximum number of multi-message transfers on one link at a time. The receiver buffers an
+ * incomplete payload for each.
+ */
 const INTERLEAVED_MAX = 4;
-/** Bounds of the interval at which a full window is checked. It doubles while the link accepts nothing. */
+/**
+ * The bounds of the interval at which a full window is polled. It doubles while the link accepts
+ * nothing.
+ */
 const POLL_MS_MIN = 1;
 const POLL_MS_MAX = 32;
 /** The slowest link that timeouts allow for: 0.8 Mbit/s. */
@@ -28,7 +38,7 @@ export function slowLinkMs(bytes: number): number {
   return bytes / SLOW_LINK_BYTES_PER_MS;
 }
 
-/** The number of messages that a payload takes. An empty payload takes one. */
+/** Returns the number of messages needed for a payload. An empty payload needs one. */
 export function sliceCount(bytes: Uint8Array): number {
   return Math.max(1, Math.ceil(bytes.length / SLICE_BYTES));
 }
@@ -39,27 +49,33 @@ export function sliceOf(bytes: Uint8Array, part: number): Uint8Array {
 
 export interface Payload {
   readonly parts: number;
-  /** Builds a message when its turn comes. A message that is no longer needed is `undefined`. */
+  /** Builds a message when its turn comes, or returns undefined if it is no longer needed. */
   message(part: number): WorkMessage | undefined;
   /** Called once, when the last message is queued or the transfer fails. This may happen before `send` returns. */
   ended?(isSent: boolean): void;
 }
 
 export interface Transfer {
-  /** `lost`: it was cancelled, a message was refused, or the connection has closed since it began. */
+  /**
+   * `lost` means that the transfer was cancelled, a message was rejected, or the connection has
+   * closed since it started.
+   */
   readonly state: 'sending' | 'sent' | 'lost';
   readonly parts: number;
   readonly partsSent: number;
-  /** When it last advanced, in monotonic ms. While it waits for its turn, the progress of those ahead of it counts. */
+  /**
+   * When the transfer last advanced, in monotonic ms. While it is queued, progress of the transfers
+   * ahead of it counts.
+   */
   readonly progressAt: number;
   cancel(): void;
 }
 
 /** The transfers over one connection. */
 interface Link {
-  /** These take turns, one message each. */
+  /** Transfers being sent round-robin, one message at a time. */
   readonly active: Set<Outgoing>;
-  /** These have several messages and wait for one of the `INTERLEAVED_MAX` places. */
+  /** Multi-message transfers waiting for one of the `INTERLEAVED_MAX` slots. */
   readonly waiting: Set<Outgoing>;
   interleaved: number;
   progressAt: number;
@@ -73,7 +89,10 @@ interface Link {
 class Outgoing implements Transfer {
   readonly parts: number;
   partsSent = 0;
-  /** Released at the end, because callers keep the transfer for longer than they need its bytes. */
+  /**
+   * Cleared when the transfer ends, because callers keep the transfer for longer than its bytes are
+   * needed.
+   */
   payload: Payload | undefined;
   readonly #link: Link;
   #sentAt: number | undefined;
@@ -127,7 +146,10 @@ export class PacedSender {
     this.#context = context;
   }
 
-  /** Queues at once what fits into the window. Payloads of a single message leave in the order of the calls. */
+  /**
+   * Starts a transfer, immediately queueing what fits in the window. Single-message payloads are
+   * sent in call order.
+   */
   send(to: NodeId, payload: Payload): Transfer {
     const link = this.#linkTo(to);
     if (link.active.size + link.waiting.size === 0) link.progressAt = this.#context.now();
@@ -138,12 +160,18 @@ export class PacedSender {
     return transfer;
   }
 
-  /** Whether more is waiting for this peer than transfers alone explain. A resend would only add to it. */
+  /**
+   * Whether the peer's queue is longer than paced transfers alone would make it. Resending would
+   * only add to the backlog.
+   */
   isCongested(to: NodeId): boolean {
     return this.#context.ports.transport.queued(to, 'work') > 2 * WINDOW_BYTES;
   }
 
-  /** Messages in flight are lost with the connection, so its transfers cannot continue on the next one. */
+  /**
+   * Fails a disconnected peer's transfers. Messages in flight are lost, so they cannot continue on
+   * the next connection.
+   */
   peerDown(peer: NodeId): void {
     const link = this.#links.get(peer);
     if (link === undefined) return;
@@ -210,7 +238,7 @@ export class PacedSender {
   }
 }
 
-/** Admits waiting transfers to the free places, and returns the transfer whose turn it is. */
+/** Moves waiting transfers into free slots, and returns the next transfer to send from. */
 function nextOf(link: Link): Outgoing | undefined {
   for (const transfer of link.waiting) {
     if (link.interleaved >= INTERLEAVED_MAX) break;

@@ -1,10 +1,10 @@
-/** Something to do again and again, as long as there is something to do. */
+/** A periodic task that goes to sleep when it has no more work. */
 import type { Clock, Timer } from '../ports/clock.ts';
 
 export class Routine implements Timer {
   readonly #clock: Clock;
   readonly #intervalMs: () => number;
-  /** @returns whether there is more to come. */
+  /** Does one round of work, and returns whether to run again. */
   readonly #work: () => boolean;
   readonly #ended: () => void;
   readonly #fire: () => void;
@@ -22,7 +22,7 @@ export class Routine implements Timer {
     };
   }
 
-  /** From now on, first after one interval; nothing changes if it is awake. */
+  /** Schedules the next round after one interval, unless one is already scheduled. */
   wake(): void {
     if (this.#timer === undefined && !this.#cancelled)
       this.#timer = this.#clock.setTimer(this.#intervalMs(), this.#fire);

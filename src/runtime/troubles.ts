@@ -1,13 +1,17 @@
 /**
- * What troubles this node, for people: `status`, `node list`, `node view`, `module explain` and the HTTP API of every node show
- * it. It is said here and nowhere else; what the node does about it is the business of whoever finds it.
+ * The registry of this node's conditions, such as a full disk. `status`, `node list`, `node view`,
+ * `module explain` and every node's HTTP API show them. It only reports; the component that detects
+ * a condition also handles it.
  *
  *     context.troubles.report('disk-full', `only ${sizeText(free)} are free in ${folder}`);
  *     context.troubles.clear('disk-full');
  *
- * `report` may be called as often as the trouble is seen: the newest text is shown, and the log gets one line when it begins. Where
- * nobody sees it end (a process that could not be started), `report(code, text, lastsMs)` ends it so long after it was said last.
- * In `src/io` the same object is `troubles` in `start.ts`. A new kind is a line in `TroubleCode`, and one in docs/placement.md.
+ * Call `report` whenever the condition is observed. The latest text is shown, and one line is
+ * logged when the condition starts. If its end cannot be observed, as with a process that failed to
+ * start, `report(code, text, lastsMs)` expires it that long after the last report.
+ *
+ * In `src/io`, the same object is `troubles` in `start.ts`. To add a condition, extend
+ * `TroubleCode` and document it in the manual.
  */
 import type { Trouble } from '../core/lib/trouble.ts';
 import type { Clock } from '../ports/clock.ts';
@@ -15,33 +19,38 @@ import type { Observer } from '../ports/observer.ts';
 import { TROUBLE_TEXT_LENGTH_MAX } from './limits.ts';
 
 export type TroubleCode =
-  /** A write is not synced for a long time: this node does not lead. */
+  /** A write has not been synced for a long time, so the node cannot be the leader. */
   | 'disk-stalled'
   | 'disk-full'
-  /** It lacked something for a module (open files, processes, memory, disk), and takes fewer for a while. */
+  /**
+   * The node ran out of open files, processes, memory or disk space, and accepts fewer modules for
+   * a while.
+   */
   | 'exhausted'
-  /** It offers fewer slots than it was told to, since it may not start more processes. */
+  /** The node offers fewer slots than configured, because of its process limit. */
   | 'slots-limited'
-  /** The process that executes its modules was killed, for instance for want of memory. */
+  /**
+   * The process that runs the node's modules was killed, for example by the out-of-memory killer.
+   */
   | 'supervisor-lost'
-  /** Its clock shows something else than most. */
+  /** The node's clock differs from the majority's. */
   | 'clock-differs'
-  /** Others run a version that this one cannot talk with. */
+  /** Other nodes run a version that is incompatible with this one. */
   | 'version-mismatch'
-  /** It cannot read the log of its cluster, and keeps no copy. */
+  /** The node's version is too old to read the cluster's log, so it stores no copy. */
   | 'version-too-old';
 
 interface Entry {
   text: string;
   readonly since: number;
-  /** Monotonic ms; Infinity = until it is cleared. */
+  /** When the condition expires, in monotonic ms; Infinity if it lasts until cleared. */
   until: number;
 }
 
 export class Troubles {
   readonly #clock: Pick<Clock, 'now'>;
   readonly #observer: Observer;
-  /** At most one of each kind. */
+  /** The active conditions, at most one per code. */
   readonly #entries = new Map<TroubleCode, Entry>();
 
   constructor(clock: Pick<Clock, 'now'>, observer: Observer) {
@@ -49,7 +58,12 @@ export class Troubles {
     this.#observer = observer;
   }
 
-  /** @param text one clause without a full stop. @param lastsMs it is over so long after it was said last. @default until `clear` */
+  /**
+   * Starts or refreshes a condition.
+   * @param text One clause without a full stop.
+   * @param lastsMs How long after this call the condition expires. By default it lasts until
+   * `clear`.
+   */
   report(code: TroubleCode, text: string, lastsMs = Infinity): void {
     const now = this.#clock.now();
     const shown = text.slice(0, TROUBLE_TEXT_LENGTH_MAX).toWellFormed();
@@ -64,12 +78,12 @@ export class Troubles {
     this.#observer.notify({ level: 'error', event: code, message: text });
   }
 
-  /** Nothing happens when there is none. */
+  /** Ends a condition, if it is active. */
   clear(code: TroubleCode): void {
     this.#entries.delete(code);
   }
 
-  /** The oldest first. */
+  /** Returns the active conditions, oldest first. */
   list(): Trouble[] {
     const now = this.#clock.now();
     const troubles: Trouble[] = [];

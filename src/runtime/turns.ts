@@ -1,21 +1,25 @@
-/** Sliced work over several turns of the event loop. */
+/** Spreads long-running work over several turns of the event loop. */
 import { Slice, STEPS_PER_SLICE } from '../core/lib/slice.ts';
 import type { NodeContext } from './context.ts';
 
-/** How much is done in one turn. */
+/** Returns the work budget for one turn, in `Slice` steps. */
 export function stepsPerTurn(context: NodeContext): number {
   return context.init.storage?.stepsPerSlice ?? STEPS_PER_SLICE;
 }
 
-/** What goes on in the next turns, of each node. */
+/** Each node's queue of callbacks for later turns. */
 const waiting = new WeakMap<NodeContext, Array<() => void>>();
 
-/** One callback in a turn: many who want much at a time hold up the node no longer than one does. */
+/**
+ * Queues a callback. Only one runs per turn, so many concurrent tasks block the node no longer than
+ * one does.
+ */
 function inNextTurn(context: NodeContext, callback: () => void): void {
   let queue = waiting.get(context);
   if (queue === undefined) waiting.set(context, (queue = []));
   const next = (): void => {
-    // It stands first until it is done, so that what it adds finds the next turn planned.
+    // Dequeue the callback only after it has run, so that callbacks it adds do not schedule a
+    // second timer.
     queue[0]!();
     queue.shift();
     if (queue.length > 0) context.after(0, next);
@@ -24,8 +28,9 @@ function inNextTurn(context: NodeContext, callback: () => void): void {
 }
 
 /**
- * The first piece at once, so that what is small is done when this returns; each further one in a turn of its own.
- * @param done called once, unless the node stops first: then `stopped` is.
+ * Runs the first slice synchronously, so small work finishes before this returns. Each further
+ * slice gets its own turn.
+ * @param done Called once, unless the node stops first, in which case `stopped` is called.
  */
 export function inTurns<T>(
   context: NodeContext,

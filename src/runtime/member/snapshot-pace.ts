@@ -1,25 +1,29 @@
 /**
- * When the next snapshot is due. Writing one costs as much as the state is large, so it waits until the log that was applied
- * since the last one is as long as that: snapshots of a state that does not grow then write no more than the log does, and a
- * start reads of the log at most about as much as of the state. Only where the log would fill the memory they write more.
+ * Decides when the next snapshot is due. A snapshot costs time proportional to the state, so it
+ * waits until the log applied since the last one is as large as that snapshot. For a state that
+ * does not grow, snapshots then write no more than the log does, and startup reads about as much
+ * log as state at most. They are taken more often only if the log would otherwise fill memory.
  */
 import type { Entry } from '../../core/raft/types.ts';
 import type { StorageTuning } from '../init.ts';
 
-/** With a small state: committed entries, bytes of log. */
+/** For a small state, a snapshot is due after this many entries or SNAPSHOT_LOG_BYTES of log. */
 const SNAPSHOT_ENTRIES = 20_000;
 const SNAPSHOT_LOG_BYTES = 32 * 1024 * 1024;
-/** A log this long is cut however large the state is: it stands in memory. */
+/**
+ * A log of this size triggers a snapshot however large the state is, because the log is held in
+ * memory.
+ */
 const LOG_BYTES_MAX = 128 * 1024 * 1024;
-/** What an entry takes besides its data. */
+/** The overhead of an entry in addition to its data. */
 const ENTRY_BYTES = 16;
 
 export class SnapshotPace {
   readonly #entriesMin: number;
   readonly #logBytesMax: number;
-  /** Size of the newest snapshot. */
+  /** The size of the newest snapshot. */
   #snapshotBytes = 0;
-  /** Size of the entries that were applied since that snapshot was begun. */
+  /** The size of the entries applied since the newest snapshot was started. */
   #logBytes = 0;
 
   constructor({
@@ -34,17 +38,20 @@ export class SnapshotPace {
     this.#logBytes += data.length + ENTRY_BYTES;
   }
 
-  /** The state goes into a snapshot now: what is applied from here on stands behind it. */
+  /** Records that a snapshot is starting. Later entries count toward the next one. */
   begun(): void {
     this.#logBytes = 0;
   }
 
-  /** Taken here, read at the start, or sent by a leader. */
+  /**
+   * Records the size of a snapshot that was taken locally, read at startup or received from a
+   * leader.
+   */
   taken(sections: readonly Uint8Array[]): void {
     this.#snapshotBytes = sections.reduce((sum, { length }) => sum + length, 0);
   }
 
-  /** @param entries applied since the last snapshot. */
+  /** @param entries The number of entries applied since the last snapshot. */
   isDue(entries: number): boolean {
     if (entries < this.#entriesMin && this.#logBytes < SNAPSHOT_LOG_BYTES) return false;
     return this.#logBytes >= Math.min(this.#snapshotBytes, this.#logBytesMax);

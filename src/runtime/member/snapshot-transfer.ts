@@ -1,6 +1,7 @@
 /**
- * Snapshots from a leader to a member that fell too far behind: one slice at a time on the bulk channel, each answered
- * with the offset wanted next, so that a lost one is asked again and a reconnect goes on where it was.
+ * Transfers snapshots from the leader to members that have fallen too far behind. Slices are sent
+ * one at a time on the bulk channel, and each reply names the next offset, so a lost slice is
+ * resent and a transfer resumes after a reconnect.
  */
 import type { CellId, LogIndex, MemberId, NodeId } from '../../core/lib/ids.ts';
 import { nodeOfMember } from '../../core/lib/ids.ts';
@@ -15,13 +16,17 @@ import type { Routine } from '../routine.ts';
 import type { CapturedSnapshot } from './snapshot-image.ts';
 
 /**
- * An unanswered slice is sent again after this long, or after three times what the last one took: on a slow link it is
- * still on its way, and copies of it would queue in front of all that follows, which takes longer each time.
+ * An unacknowledged slice is resent after this long, or after three times the last slice's round
+ * trip. On a slow link it may still be in transit, and duplicates would queue up and slow down each
+ * later slice further.
  */
 const RESEND_MS = 1000;
 const RESEND_MAX_MS = 5000;
 const RESEND_FACTOR = 3;
-/** A follower that takes nothing for this long is given up; the Raft core asks again when it answers. */
+/**
+ * A transfer is abandoned after this long without progress. The Raft core requests a new one when
+ * the follower responds again.
+ */
 const GIVE_UP_MS = 10_000;
 
 type SnapshotSlice = Extract<BulkMessage, { type: 'snapshot' }>;
@@ -40,7 +45,7 @@ export class SnapshotSender {
   readonly #context: NodeContext;
   readonly #replica: Replica;
   readonly #sending = new Map<MemberId, Sending>();
-  /** For whom one is being encoded. */
+  /** Members whose snapshot is still being encoded. */
   readonly #wanted = new Set<MemberId>();
   readonly #resends: Routine;
 
@@ -101,7 +106,7 @@ export class SnapshotSender {
       return;
     }
     const now = this.#context.now();
-    if (next <= sending.offset && now - sending.sentAt < sending.resendMs) return; // a doubled answer
+    if (next <= sending.offset && now - sending.sentAt < sending.resendMs) return; // Ignore a duplicate reply.
     sending.resendMs = Math.min(
       RESEND_MAX_MS,
       Math.max(RESEND_MS, RESEND_FACTOR * (now - sending.movedAt)),
@@ -129,7 +134,7 @@ export class SnapshotSender {
     this.#context.ports.transport.send(nodeOfMember(to), 'bulk', encodeBulk(message));
   }
 
-  /** @returns whether anything is still under way. */
+  /** Resends overdue slices and drops stalled transfers. Returns whether any transfer remains. */
   #resend(): boolean {
     const now = this.#context.now();
     for (const [to, sending] of this.#sending) {
@@ -146,7 +151,7 @@ interface Receiving {
   received: number;
 }
 
-/** A snapshot that arrived whole. */
+/** A completely received snapshot. */
 export interface ArrivedSnapshot {
   readonly meta: SnapshotMeta;
   readonly sections: readonly Uint8Array[];
@@ -164,7 +169,11 @@ export class SnapshotReceiver {
     this.#self = self;
   }
 
-  /** @param have index that is applied here already. @returns the snapshot with its last slice. */
+  /**
+   * Handles a slice.
+   * @param have The index already applied locally.
+   * @returns The snapshot, once its last slice has arrived.
+   */
   receive(from: NodeId, message: SnapshotSlice, have: number): ArrivedSnapshot | undefined {
     const total = message.sections.reduce((sum, size) => sum + size, 0);
     if (message.meta.index <= have || total > SNAPSHOT_BYTES_MAX || message.sections.length === 0) {

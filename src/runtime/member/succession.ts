@@ -1,4 +1,7 @@
-/** Makes of the log on a disk that of a cell of its own, which goes on where the old one was (`core/cell/successor.ts`). */
+/**
+ * Performs a takeover on disk: turns the local log into the log of a new cell that continues from
+ * the old cell's state (`core/cell/successor.ts`).
+ */
 import { apply, applyInSlices, mayTakeLong, skip } from '../../core/cell/cell.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import { succeed, type Succession } from '../../core/cell/successor.ts';
@@ -13,12 +16,12 @@ import type { Recovered } from '../storage/recover.ts';
 import { inTurns } from '../turns.ts';
 import { restoreImage, SnapshotImage } from './snapshot-image.ts';
 
-/** Steps (`Slice`) for an entry. */
+/** The cost of an entry, in `Slice` steps. */
 const ENTRY_STEPS = 50;
 
 /**
- * All that the log says, also what nobody knows to be committed: whoever could tell is gone, and what was promised to anybody is
- * among it.
+ * Replays the entire log, including entries not known to be committed. The nodes that could confirm
+ * them are gone, and some of them may have been acknowledged to clients.
  */
 function* wholeState(
   context: NodeContext,
@@ -39,7 +42,10 @@ function* wholeState(
   return state;
 }
 
-/** The new log is in force as soon as its snapshot is marked; the identity of the disk follows it. */
+/**
+ * Writes the new cell's log. It takes effect once its snapshot mark is durable; the caller updates
+ * the disk's identity afterwards.
+ */
 export function* makeSuccessor(
   context: NodeContext,
   log: LogStore,

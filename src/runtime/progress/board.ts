@@ -1,4 +1,7 @@
-/** What a leader has heard of how far modules are. Soft: a new leader hears it again within a second or so. */
+/**
+ * The latest progress reports that the leader has received. This is soft state: workers resend it
+ * to a new leader within about a second.
+ */
 import type { CellState } from '../../core/cell/state/state.ts';
 import type { Fence, NodeId } from '../../core/lib/ids.ts';
 import type { Progress } from '../../ports/executor.ts';
@@ -8,7 +11,7 @@ import { PROGRESS_KEPT_MAX } from './limits.ts';
 export class ProgressBoard {
   readonly #known = new Map<Fence, Progress>();
 
-  /** @param state undefined for whoever does not lead. */
+  /** @param state Undefined if this node is not the leader. */
   receive(
     state: CellState | undefined,
     from: NodeId,

@@ -1,12 +1,12 @@
-/** Bounds of progress. */
+/** Limits for progress reporting. */
 
-/** Between two words of a node about how far its modules are. */
+/** The interval between a node's progress reports. */
 export const PROGRESS_EVERY_MS = 1_000;
-/** Every so many times all of it is said, not only what has changed. */
+/** Every this many reports, all progress is sent instead of only the changes. */
 export const PROGRESS_AGAIN_ROUNDS = 10;
-/** Executions in one such word; the others come with the next. */
+/** The maximum number of executions in one report. The rest go in the next. */
 export const PROGRESS_ITEMS_MAX = 1_000;
-/** Executions of which a leader remembers how far they are. */
+/** The maximum number of executions whose progress the leader stores. */
 export const PROGRESS_KEPT_MAX = 20_000;
-/** A larger run has no estimate of its end: it would be worked out again for everybody who watches. */
+/** Runs with more modules get no ETA, because it is recomputed for every watcher. */
 export const ETA_MODULES_MAX = 20_000;

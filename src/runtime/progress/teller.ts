@@ -1,4 +1,7 @@
-/** Tells the leader how far the modules are that this node executes: what has changed, once a second, and now and then all of it, since a word may be lost. */
+/**
+ * Reports the progress of this node's executions to the leader. It sends changes once a second, and
+ * everything periodically in case a message was lost.
+ */
 import type { CellId, Fence, NodeId, SessionId } from '../../core/lib/ids.ts';
 import type { Progress } from '../../ports/executor.ts';
 import type { NodeContext } from '../context.ts';
@@ -7,7 +10,7 @@ import type { WorkerHooks } from '../worker/worker.ts';
 import { PROGRESS_AGAIN_ROUNDS, PROGRESS_EVERY_MS, PROGRESS_ITEMS_MAX } from './limits.ts';
 
 export interface TellerHooks {
-  /** Session 0 or node '' = nobody can be told now. */
+  /** Returns where to send reports. Session 0 or node '' means that none can be sent now. */
   leader(): { readonly cell: CellId | ''; readonly node: NodeId | ''; readonly session: SessionId };
 }
 
@@ -28,7 +31,7 @@ export class ProgressTeller {
     );
   }
 
-  /** Executions that are begun through it are told of. */
+  /** Wraps the input gate, so that starting an execution also starts progress reporting. */
   around(gate: WorkerHooks['inputs']): WorkerHooks['inputs'] {
     return {
       start: (...execution) => {
@@ -46,7 +49,7 @@ export class ProgressTeller {
     const running = executor.running();
     const { cell, node, session } = this.#hooks.leader();
     const to = `${cell} ${node} ${session}`;
-    // Another leader knows nothing of what was said before.
+    // A new leader or session has none of the earlier reports, so send everything.
     const told =
       to === this.#toldTo && ++this.#rounds % PROGRESS_AGAIN_ROUNDS !== 0
         ? this.#told

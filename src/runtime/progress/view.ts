@@ -1,4 +1,4 @@
-/** How far a run is: what its modules say, and how long it may still take. */
+/** Builds a run's progress view from its modules' reports and the estimated remaining time. */
 import { moduleEtaMs, runEtaMs } from '../../core/plan/explain/eta.ts';
 import { moduleName } from '../../core/cell/state/accessors.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../core/cell/state/state.ts';
@@ -8,7 +8,7 @@ import type { RunProgress } from '../api.ts';
 import type { BegunOf } from '../client/views/executions.ts';
 import { ETA_MODULES_MAX } from './limits.ts';
 
-/** @param now wall ms. */
+/** @param now The current wall time in milliseconds. */
 export function runProgress(
   state: CellState,
   run: RunRecord,

@@ -1,7 +1,7 @@
 /**
- * Small file beside a log: how long this node has run with it, and which time the log showed meanwhile (`run-ages.ts`).
- * Nothing depends on it but how soon old runs are forgotten, so it is not synced, and a write that fails is tried again
- * with the next marks.
+ * A small file next to the log that pairs this node's uptime with log time (`run-ages.ts`). It only
+ * affects how soon old runs are removed, so it is not synced, and a failed write is made up for by
+ * the next one.
  */
 import type { CellId } from '../../core/lib/ids.ts';
 import type { Disk } from '../../ports/disk.ts';
@@ -10,13 +10,13 @@ import { readSmall, writeSmall } from './small-file.ts';
 
 const AGES_FILE = 'ages';
 
-/** The log's time was `stamp` when this node had run with it for `ranMs`. */
+/** Records that log time was `stamp` when this node's total uptime with the log was `ranMs`. */
 export interface AgeMark {
   readonly stamp: number;
   readonly ranMs: number;
 }
 
-/** @returns none where there is no such file, or not of this cell, or not whole. */
+/** Reads the marks. Returns none if the file is missing, is corrupt or belongs to another cell. */
 export function readAges(disk: DiskReader, cell: CellId): AgeMark[] {
   const [of, numbers = []] = (readSmall(disk, AGES_FILE) ?? []) as [CellId?, number[]?];
   if (of !== cell) return [];

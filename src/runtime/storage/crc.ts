@@ -1,6 +1,7 @@
 /**
- * CRC-32C (Castagnoli), eight bytes a step with eight tables ("slicing by 8", Kounavis and Berry 2008). It finds every
- * burst up to 32 bits and is what ext4, iSCSI and most logs use.
+ * CRC-32C (Castagnoli), computed eight bytes at a time with eight tables ("slicing by 8", Kounavis
+ * and Berry 2008). It detects every burst error of up to 32 bits, and is used by ext4, iSCSI and
+ * most logs.
  */
 const POLYNOMIAL = 0x82f63b78;
 
@@ -23,8 +24,8 @@ function makeTables(): Int32Array {
 }
 
 /**
- * @param seed result over the bytes before these, to go on with it.
- * @returns unsigned 32 bit.
+ * Returns the checksum as an unsigned 32-bit integer.
+ * @param seed The checksum of the preceding bytes, to continue from.
  */
 export function crc32c(bytes: Uint8Array, start = 0, end: number = bytes.length, seed = 0): number {
   let crc = ~seed;

@@ -1,16 +1,16 @@
 /**
- * One failure ends it all: after a write or sync failed nobody knows what is on the disk, so nothing is retried and no
- * callback is called any more (PROTOCOL §1).
+ * Makes disk errors fatal. After a failed write or sync the disk's contents are unknown, so nothing
+ * is retried and no further callback runs. See docs/internals/raft.md.
  *
- * A lack of room is no such failure. What was written before it stays as it was, and what there was no room for was
- * promised to nobody: it is written anew, in a file that holds nothing else yet, when there is room.
+ * A full disk is the exception. Earlier writes are intact and the failed one was never
+ * acknowledged, so it is repeated in a fresh file once there is space.
  */
 import { SkeinError } from '../../errors.ts';
 import type { Clock, Timer } from '../../ports/clock.ts';
 import { isDiskFull, type DiskDone } from '../../ports/disk.ts';
 import { wait, type Flow } from '../flow.ts';
 
-/** A write for which there was no room is tried again after this. */
+/** The delay before retrying a write that failed because the disk was full. */
 export const ROOM_AGAIN_MS = 250;
 
 export class DiskGuard {
@@ -30,17 +30,23 @@ export class DiskGuard {
     return this.#failed;
   }
 
-  /** Something waits for room. */
+  /** Whether an operation is waiting for disk space. */
   get waits(): boolean {
     return this.#waiting.size > 0;
   }
 
-  /** How many operations that waited for room, or would have to, were given up by `stop`. */
+  /**
+   * The number of operations that `stop` abandoned because they were, or would be, waiting for disk
+   * space.
+   */
   get abandoned(): number {
     return this.#abandoned;
   }
 
-  /** Wraps the next step after a disk operation. @param full is called instead when there was no room for it. */
+  /**
+   * Returns a disk callback that calls `next` on success.
+   * @param full Called instead if the disk is full.
+   */
   after(operation: string, next: () => void, full?: () => void): DiskDone {
     return (error) => {
       if (this.#failed) return;
@@ -50,12 +56,12 @@ export class DiskGuard {
     };
   }
 
-  /** Waits for a disk operation. A flow whose operation fails goes no further. */
+  /** Waits for a disk operation. If it fails, the flow is never resumed. */
   *done(operation: string, begin: (done: DiskDone) => void): Flow {
     yield* wait((next) => begin(this.after(operation, next)));
   }
 
-  /** As `done`, for what can be done without. @returns false when there was no room for it */
+  /** Like `done`, but returns false instead of failing if the disk is full. */
   *fits(operation: string, begin: (done: DiskDone) => void): Flow<boolean> {
     return yield* wait<boolean>((next) =>
       begin(
@@ -68,7 +74,7 @@ export class DiskGuard {
     );
   }
 
-  /** Calls back when it is worth another try; not any more after `stop`. */
+  /** Calls back when a write should be retried. It never calls back after `stop`. */
   whenRoom(again: () => void): void {
     if (this.#stopped) {
       this.#abandoned += 1;
@@ -81,7 +87,9 @@ export class DiskGuard {
     this.#waiting.add(timer);
   }
 
-  /** What waits for room is given up. Operations that are under way end. */
+  /**
+   * Abandons the operations that are waiting for disk space. Operations in flight still complete.
+   */
   stop(): void {
     this.#stopped = true;
     this.#abandoned += this.#waiting.size;

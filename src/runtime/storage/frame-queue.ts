@@ -1,4 +1,7 @@
-/** Batches that wait for the disk, merged into the fewest frames: what arrives during one sync is the next frame. */
+/**
+ * Group commit: merges the batches waiting for the disk into as few frames as possible. Everything
+ * that arrives during one sync becomes the next frame.
+ */
 import { assert } from '../../core/lib/assert.ts';
 import type { LogIndex } from '../../core/lib/ids.ts';
 import type { Entry, HardState, SnapshotMeta } from '../../core/raft/types.ts';
@@ -6,8 +9,8 @@ import { entryLength } from '../../protocol/entry-codec.ts';
 import { FRAME_ENTRIES_BYTES, type FramePayload, type LogPosition } from './frame.ts';
 
 /**
- * Written in this order: `snapshot` (the log is reset to it), `hard`, drop all after `truncateAfter`, append
- * `entries`.
+ * A change to the log, applied in this order: reset to `snapshot`, store `hard`, drop the entries
+ * after `truncateAfter`, append `entries`.
  */
 export interface LogBatch {
   readonly hard?: HardState;
@@ -21,9 +24,9 @@ export interface PendingFrame {
   mark: LogPosition | undefined;
   truncateAfter: LogIndex | undefined;
   entries: Entry[];
-  /** Size of the entries. */
+  /** The total size of the entries. */
   bytes: number;
-  /** Clock time when the first of its batches came. */
+  /** When the frame's first batch was queued. */
   readonly since: number;
   readonly dones: Array<() => void>;
 }
@@ -32,12 +35,12 @@ export class FrameQueue {
   #frames: PendingFrame[] = [];
   #bytes = 0;
 
-  /** Bytes of entries that wait. */
+  /** The total size of the queued entries. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** When the oldest waiting batch came. */
+  /** When the oldest waiting batch was queued. */
   get since(): number | undefined {
     return this.#frames[0]?.since;
   }
@@ -81,7 +84,10 @@ export class FrameQueue {
     return frame;
   }
 
-  /** Entries that still wait need not be written first; what reaches further back is left to the frame. */
+  /**
+   * Truncates the log. Queued entries are simply dropped; a truncation that reaches further back is
+   * recorded in the frame.
+   */
   #truncate(frame: PendingFrame, after: LogIndex): void {
     const first = frame.entries[0];
     if (first !== undefined && after >= first.index) {
@@ -96,7 +102,7 @@ export class FrameQueue {
     );
   }
 
-  /** Keeps the first `kept` entries of a frame. */
+  /** Drops all but the first `kept` entries of a frame. */
   #drop(frame: PendingFrame, kept: number): void {
     for (const entry of frame.entries.splice(kept)) {
       const bytes = entryLength(entry);
@@ -106,7 +112,7 @@ export class FrameQueue {
   }
 }
 
-/** Messages may wait for the writes before them without having anything to write themselves. */
+/** Whether a frame has anything to write. An empty batch only waits for the writes before it. */
 export function hasContent(frame: PendingFrame): boolean {
   return (
     frame.entries.length > 0 ||
@@ -116,7 +122,7 @@ export function hasContent(frame: PendingFrame): boolean {
   );
 }
 
-/** Where the log ends after this frame, when it ended at `last` before. */
+/** Returns the end of the log after this frame, given that it ended at `last` before. */
 export function endAfter(
   { mark, truncateAfter, entries }: FramePayload,
   last: LogPosition,

@@ -1,11 +1,15 @@
 /**
- * One frame of the write-ahead log: what one group commit wrote, with a link to the frame before it.
+ * The format of a write-ahead log frame: the data of one group commit, chained to the previous
+ * frame.
  *
- * header (32 bytes, little endian) = magic u32, payload length u32, sequence u64, link u32, payload crc u32, 0 u32, header crc u32
- * payload = flags u8, [segment start: index, term], [hard: term, votedFor], [mark: index, term], [truncateAfter], entries
+ *     header  = magic u32, payload length u32, sequence u64, link u32, payload crc u32, 0 u32,
+ *               header crc u32 (32 bytes, little endian)
+ *     payload = flags u8, [segment start: index, term], [hard: term, votedFor],
+ *               [mark: index, term], [truncateAfter], entries
  *
- * The header crc covers the header before it, so also the payload crc: it stands for the whole frame, and the `link` of
- * the next frame repeats it. Numbers in the payload are varints. Replay applies the parts in the order given.
+ * The header CRC covers the rest of the header, including the payload CRC, so it identifies the
+ * whole frame. The next frame repeats it as its `link`. Numbers in the payload are varints. Replay
+ * applies the parts in the order shown.
  */
 import { assert } from '../../core/lib/assert.ts';
 import type { LogIndex, MemberId, Term } from '../../core/lib/ids.ts';
@@ -24,12 +28,15 @@ import { invalid } from '../../protocol/reader.ts';
 import { crc32c } from './crc.ts';
 
 export const FRAME_HEADER_BYTES = 32;
-/** A frame takes no more batches once it holds this many bytes of entries. */
+/** A frame accepts no more entries once it holds this many bytes of them. */
 export const FRAME_ENTRIES_BYTES = 4 * 1024 * 1024;
-/** No frame is larger: FRAME_ENTRIES_BYTES, one largest entry with its config, and the small parts. */
+/**
+ * The maximum payload size. It allows for FRAME_ENTRIES_BYTES, one maximum-size entry with its
+ * configuration, and the small fields.
+ */
 export const FRAME_PAYLOAD_BYTES_MAX = 8 * 1024 * 1024;
 
-/** "SKF1". Another layout gets another magic. */
+/** "SKF1". A different layout must use a different magic number. */
 const MAGIC = 0x31464b53;
 const HAS_START = 1;
 const HAS_HARD = 2;
@@ -38,17 +45,17 @@ const HAS_TRUNCATE = 8;
 const FLAGS = HAS_START | HAS_HARD | HAS_MARK | HAS_TRUNCATE;
 const TWO_TO_32 = 0x1_0000_0000;
 
-/** A place in the log. Term 0 = not known (or index 0). */
+/** A position in the log. Term 0 means that the term is unknown or the index is 0. */
 export interface LogPosition {
   readonly index: LogIndex;
   readonly term: Term;
 }
 
 export interface FramePayload {
-  /** First frame of a segment only: where the log ended before this frame. */
+  /** The end of the log before this frame. Set only in the first frame of a segment. */
   readonly start?: LogPosition;
   readonly hard?: HardState;
-  /** The log is reset to this snapshot. */
+  /** Resets the log to this snapshot. */
   readonly mark?: LogPosition;
   readonly truncateAfter?: LogIndex;
   readonly entries: readonly Entry[];
@@ -63,12 +70,17 @@ export interface FrameHeader {
 }
 
 export interface EncodedFrame {
-  /** Header and payload. A view of the encoder's buffer, valid until its next `encode`. */
+  /**
+   * The header and payload. This is a view of the encoder's buffer, valid until its next `encode`.
+   */
   readonly bytes: Uint8Array;
   readonly crc: number;
 }
 
-/** Encodes frames into one buffer that grows with the largest of them: one write per frame, no copies besides. */
+/**
+ * Encodes frames into one reusable buffer that grows as needed, so each frame takes one write and
+ * no extra copies.
+ */
 export class FrameEncoder {
   #buffer = new Uint8Array(64 * 1024);
 
@@ -134,7 +146,7 @@ function writePosition(position: LogPosition, buffer: Uint8Array, offset: number
   return writeVarint(buffer, writeVarint(buffer, offset, position.index), position.term);
 }
 
-/** The header at `offset` if its crc is right and its length possible, else undefined. */
+/** Returns the header at `offset`, or undefined if its CRC or length is invalid. */
 export function readHeader(bytes: Uint8Array, offset: number): FrameHeader | undefined {
   if (bytes.length - offset < FRAME_HEADER_BYTES || readU32(bytes, offset) !== MAGIC)
     return undefined;
@@ -152,14 +164,17 @@ export function readHeader(bytes: Uint8Array, offset: number): FrameHeader | und
   };
 }
 
-/** Is the whole payload of this header there, with the right crc? */
+/** Whether this header's payload is complete and matches its CRC. */
 export function payloadIsWhole(bytes: Uint8Array, offset: number, header: FrameHeader): boolean {
   const start = offset + FRAME_HEADER_BYTES;
   const end = start + header.length;
   return end <= bytes.length && crc32c(bytes, start, end) === header.payloadCrc;
 }
 
-/** Data of the entries are views into `bytes`. @throws SkeinError FRAME_INVALID */
+/**
+ * Decodes a payload. The entries' data are views into `bytes`.
+ * @throws SkeinError FRAME_INVALID
+ */
 export function decodePayload(
   bytes: Uint8Array,
   offset: number,
@@ -187,7 +202,10 @@ function readPosition(reader: ByteReader): LogPosition {
   return { index: reader.varint(), term: reader.varint() };
 }
 
-/** Offset of the first whole frame with a sequence over `after` that starts at `from` or later; -1 if there is none. */
+/**
+ * Returns the offset of the first intact frame at or after `from` whose sequence number exceeds
+ * `after`; -1 if there is none.
+ */
 export function findFrame(bytes: Uint8Array, from: number, after: number): number {
   for (
     let at = bytes.indexOf(MAGIC & 0xff, from);

@@ -1,4 +1,7 @@
-/** Who this disk is: without it a log is nobody's, and a wiped disk is a new member (PROTOCOL §1). */
+/**
+ * The identity file, which ties a log to a node, a disk and a cell. A wiped disk gets a new
+ * identity and is a new member. See docs/internals/raft.md.
+ */
 import { decode } from 'cborg';
 import { SkeinError } from '../../errors.ts';
 import type { CellId, NodeId } from '../../core/lib/ids.ts';
@@ -12,15 +15,18 @@ import { removeFiles } from './snapshot-store.ts';
 import { storeWhole } from './whole-file.ts';
 
 export interface StorageIdentity {
-  /** Whose log this is. A copy of this disk in another node is not that node's. */
+  /** The node that owns the log. Another node cannot use a copy of this disk. */
   readonly nodeId: NodeId;
-  /** Random per data directory. */
+  /** A random ID, unique to the data directory. */
   readonly storageId: string;
-  /** Cell whose log this is; '' = none yet. */
+  /** The cell that the log belongs to; '' if there is none yet. */
   readonly cellId: CellId | '';
 }
 
-/** @returns undefined when there is none. @throws SkeinError LOG_DAMAGED */
+/**
+ * Reads the identity, or returns undefined if there is none.
+ * @throws SkeinError LOG_DAMAGED
+ */
 export function readIdentity(disk: DiskReader): StorageIdentity | undefined {
   if (!disk.list().includes(IDENTITY_FILE)) return undefined;
   const bytes = disk.read(IDENTITY_FILE);
@@ -40,7 +46,7 @@ export function readIdentity(disk: DiskReader): StorageIdentity | undefined {
   });
 }
 
-/** Replaces the identity atomically: write, sync, rename, sync the folder. */
+/** Replaces the identity atomically: write, sync, rename, sync the directory. */
 export function writeIdentity(
   disk: Disk,
   guard: DiskGuard,
@@ -52,8 +58,9 @@ export function writeIdentity(
 }
 
 /**
- * Removes everything, the identity first: a disk that lost its log but kept its identity could vote twice in one term.
- * The identity is renamed, not removed, and goes last: a log without either has lost it by accident, and is kept.
+ * Removes the log and the identity. The identity is invalidated first, because a disk that kept it
+ * without its log could vote twice in one term. It is renamed to `dropped` and deleted last,
+ * because a log with neither file lost its identity by accident and must be kept.
  */
 export function wipeStorage(disk: Disk, guard: DiskGuard, done: () => void): void {
   const { temporary, snapshots, segments } = listStorage(disk);
@@ -66,7 +73,7 @@ export function wipeStorage(disk: Disk, guard: DiskGuard, done: () => void): voi
     disk.rename(IDENTITY_FILE, DROPPED_FILE, guard.after('rename identity', settle));
   else if (present.includes(DROPPED_FILE)) remove();
   else if (rest.length === 0) done();
-  // On a full disk it goes without: what is removed makes room.
+  // If the disk is full, proceed without the marker, since the removal frees space.
   else
     disk.writeAt(DROPPED_FILE, 0, Uint8Array.of(0), guard.after('write dropped', settle, remove));
 }

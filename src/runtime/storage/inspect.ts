@@ -1,6 +1,6 @@
 /**
- * What a disk is worth at the start of its node. A log with accepted runs in it is never taken for nothing: whatever is
- * wrong beside it or in it, it is kept until its cell is known to hold everything (`CellHost.heldByCell`).
+ * Classifies a node's storage at startup. A log with accepted runs is never discarded: however
+ * damaged, it is kept until its cell is known to have everything in it (`CellHost.heldByCell`).
  */
 import { LEVEL } from '../../core/cell/spec/level.ts';
 import type { CellId, MemberId, NodeId } from '../../core/lib/ids.ts';
@@ -14,16 +14,25 @@ import { DROPPED_FILE, IDENTITY_FILE, LEAVING_FILE, type DiskReader } from './na
 import { recoverLog, type Damage, type Recovered } from './recover.ts';
 
 export type Inspected =
-  /** Nothing that anybody would miss: no log, or one in which no run was ever accepted; `reason` is why that is not used. */
+  /**
+   * There is no log, or one that never accepted a run. `reason` explains why such a log is not
+   * used.
+   */
   | { readonly type: 'blank'; readonly reason: string }
   | {
       readonly type: 'whole';
       readonly identity: StorageIdentity;
       readonly recovered: Recovered;
-      /** The file was missing or damaged, and the log says who this disk is: it has to be written. */
+      /**
+       * Whether the identity file must be rewritten from the log, because it was missing, corrupt
+       * or outdated.
+       */
       readonly identityLost: boolean;
     }
-  /** It may not vote. `cellId` is '' if nothing says whose log it is. `empty`: there is nothing to lose. */
+  /**
+   * The disk must not vote. `cellId` is '' if the log's cell is unknown. `empty` means that there
+   * is no data to lose.
+   */
   | {
       readonly type: 'damaged';
       readonly damage: Damage;
@@ -31,7 +40,10 @@ export type Inspected =
       readonly empty: boolean;
     };
 
-/** @throws SkeinError LOG_NEWER when a newer version wrote it, DISK_FAILED when a file cannot be read at all. */
+/**
+ * @throws SkeinError LOG_NEWER if a newer version wrote the log, or DISK_FAILED if a file cannot be
+ * read at all.
+ */
 export function inspectStorage(node: NodeId, disk: DiskReader): Inspected {
   try {
     return inspect(node, disk);
@@ -72,14 +84,17 @@ function inspect(node: NodeId, disk: DiskReader): Inspected {
   return withoutIdentity(node, identity, recovered);
 }
 
-/** The log had just become that of another cell, and the identity not yet, when the node ended. */
+/**
+ * Returns the new cell's ID if the process exited during a takeover, after writing the log but
+ * before updating the identity.
+ */
 function successorOf(named: CellId | '', { snapshot }: Recovered): CellId | undefined {
   if (named === '' || snapshot === undefined) return undefined;
   const { cellId, former } = headOf(snapshot.sections[0]);
   return cellId !== '' && cellId !== named && former.includes(named) ? cellId : undefined;
 }
 
-/** The log is whole, and nothing beside it says that it is this disk's. */
+/** Classifies an intact log whose identity file is missing or does not match. */
 function withoutIdentity(
   node: NodeId,
   identity: StorageIdentity | Damage,
@@ -93,7 +108,7 @@ function withoutIdentity(
   if (!holdsRuns(recovered)) return { type: 'blank', reason: damage.reason };
   const cellId = cellOf(recovered);
   const voter = soleVoter(recovered);
-  // Nobody else votes in this cell, so nobody can have been promised anything that this log does not know.
+  // This node is the only voter, so no acknowledged entry or vote can be missing from this log.
   if (isLost && voter !== undefined && isMemberOf(voter, node) && cellId !== '') {
     const storageId = voter.slice(node.length + 1);
     const known = { nodeId: node, storageId, cellId };
@@ -117,7 +132,10 @@ function identityOn(disk: DiskReader): StorageIdentity | Damage {
   }
 }
 
-/** @throws SkeinError LOG_NEWER */
+/**
+ * Rejects a log that a newer version wrote.
+ * @throws SkeinError LOG_NEWER
+ */
 function refuseNewer({ damage, entries }: Recovered): void {
   if (damage?.foreign === true)
     throw newer(`${damage.file}, byte ${damage.offset}: ${damage.reason}`);
@@ -134,7 +152,7 @@ function newer(what: string): SkeinError {
   return new SkeinError('LOG_NEWER', `The log was written by a newer version of Skein (${what})`);
 }
 
-/** Was a run or a table row ever accepted, as far as this log says? */
+/** Whether this log ever accepted a run or a table row. */
 export function holdsRuns({ snapshot, entries }: Pick<Recovered, 'snapshot' | 'entries'>): boolean {
   if (entries.some(establishesCell)) return true;
   if (snapshot === undefined) return false;
@@ -152,12 +170,14 @@ export function establishesCell({ kind, data }: Entry): boolean {
   const type = commandType(data);
   if (type !== 'nodeDrain' && type !== 'queuePause')
     return type === 'submit' || type === 'submitPart' || type === 'put';
-  // Without a write id the entry is from a level that has no tables.
+  // An entry without a write ID is from a protocol level that has no tables.
   const command = decodeCommand(data);
   return 'write' in command && 'on' in command && command.on;
 }
 
-/** '' if neither a snapshot nor the first entry can be read. */
+/**
+ * Returns the ID of the log's cell, or '' if neither a snapshot nor the first entry is readable.
+ */
 function cellOf({ snapshot, entries }: Recovered): CellId | '' {
   const first = entries[0];
   if (snapshot === undefined) {

@@ -1,11 +1,12 @@
 /**
- * The write-ahead log of one cell on one disk. One frame is written and synced at a time; what arrives meanwhile is the
- * next frame, so a slow disk makes larger frames and not a longer queue. Owns the log files and the snapshots; knows
- * nothing of Raft but the form of its entries.
+ * The write-ahead log of one cell on one disk. One frame is written and synced at a time, and
+ * everything that arrives meanwhile becomes the next frame, so a slow disk produces larger frames
+ * instead of a longer queue. This class owns the log files and snapshots, and depends on Raft only
+ * for the format of entries.
  *
- * A frame for which there is no room begins a new segment: what was written of it is cut off first. Without room for that
- * either the segment is made of the room that was set aside; when that is used up the frame waits, and with it all that
- * would have to be answered for.
+ * If a frame does not fit on the disk, its partial write is truncated and it starts a new segment.
+ * If that does not fit either, the reserve file becomes the segment. Once the reserve is used up,
+ * the frame waits, along with every acknowledgement that depends on it.
  */
 import { assert } from '../../core/lib/assert.ts';
 import type { LogIndex } from '../../core/lib/ids.ts';
@@ -28,19 +29,21 @@ import type { Recovered, Repair, SegmentState } from './recover.ts';
 import type { LogReserve } from './reserve.ts';
 import { removeFiles, SnapshotStore } from './snapshot-store.ts';
 
-/** A segment takes no more frames once it is this large. */
+/** A segment accepts no more frames once it reaches this size. */
 export const SEGMENT_BYTES = 16 * 1024 * 1024;
-/** Entries that wait for a disk that does not answer; more is a failure of the disk. */
+/**
+ * The limit for entries queued behind an unresponsive disk. Exceeding it counts as a disk failure.
+ */
 export const LOG_WAITING_BYTES_MAX = 512 * 1024 * 1024;
 
 export interface LogStoreInit {
   readonly disk: Disk;
   readonly clock: Clock;
-  /** What `recoverLog` found on this disk. Must not be damaged. */
+  /** The result of `recoverLog` for this disk. It must not be damaged. */
   readonly recovered: Recovered;
-  /** Called once, with DISK_FAILED; after it nothing is acknowledged any more. */
+  /** Called once, with DISK_FAILED. Nothing is acknowledged afterwards. */
   readonly fatal: (error: SkeinError) => void;
-  /** Room for a full disk. */
+  /** Reserved space to use when the disk is full. */
   readonly reserve?: LogReserve;
   /** @default SEGMENT_BYTES */
   readonly segmentBytes?: number;
@@ -65,20 +68,23 @@ export class LogStore {
   /** Segments whose first frame is synced. */
   #segments: readonly SegmentState[];
   #started = false;
-  /** A frame (or the repair at the start) is under way. */
+  /** Whether a frame, or the repair at startup, is being written. */
   #busy = false;
   #busySince: number | undefined;
-  /** Removals of segments that are under way. */
+  /** The number of segment removals in progress. */
   #removals = 0;
-  /** The last segment may go on behind its last frame: with what there was no room for, or with what was set aside. */
+  /**
+   * Whether the last segment may have trailing bytes after its last frame, from a failed write or
+   * from the reserve file.
+   */
   #ragged = false;
-  // The end of the log, as of the last frame that is durable.
+  // The end of the log, as of the last durable frame.
   #offset: number;
   #frameSequence: number;
   #link: number;
   #last: LogPosition;
   #hard: HardState;
-  /** Last entry once everything that waits is written. */
+  /** The index of the last entry, including queued ones. */
   #lastIndex: LogIndex;
 
   constructor(init: LogStoreInit) {
@@ -101,14 +107,15 @@ export class LogStore {
     this.#lastIndex = writer.last.index;
     if (writer.reset !== undefined)
       this.#enqueue({ hard: recovered.hard, snapshot: writer.reset, entries: [] }, () => undefined);
-    // Even an empty log gets its first frame at once: a snapshot without a log then always means that files were lost.
+    // Write a first frame even for an empty log, so that a snapshot without a log always means lost
+    // files.
     else if (writer.segments.length === 0)
       this.#enqueue({ hard: recovered.hard, entries: [] }, () => undefined);
   }
 
   /**
-   * Cuts the torn tail and makes durable what was read: after a mere process crash it may still be in the page cache
-   * only, and the node is about to answer for it. `persist` starts by itself.
+   * Truncates a torn tail and syncs the recovered log. After a process crash it may exist only in
+   * the page cache, and the node is about to rely on it. `persist` calls this automatically.
    */
   start(): void {
     if (this.#started) return;
@@ -118,52 +125,66 @@ export class LogStore {
     run(this.#mend());
   }
 
-  /** Calls `done`, in the order of the calls and never from inside one, when this and all before is durable. */
+  /**
+   * Writes a batch, and calls `done` once it and all earlier batches are durable. Callbacks are
+   * asynchronous and in call order.
+   */
   persist(batch: LogBatch, done: () => void): void {
     this.#enqueue(batch, done);
     this.start();
     this.#pump();
   }
 
-  /** Stores a snapshot of the own state, once all that was persisted before is durable. A stale one is not written. */
+  /**
+   * Stores a snapshot of the local state, once all earlier batches are durable. A stale snapshot is
+   * not written.
+   */
   saveSnapshot(meta: SnapshotMeta, sections: readonly Uint8Array[], done: () => void): void {
     this.persist({ entries: [] }, () => this.#snapshots.save(meta, sections, false, done));
   }
 
-  /** Stores a snapshot from a leader. It comes in force by the `persist` with `snapshot` that follows. */
+  /**
+   * Stores a snapshot from a leader. It takes effect with the following `persist` call that names
+   * it.
+   */
   installSnapshot(meta: SnapshotMeta, sections: readonly Uint8Array[], done: () => void): void {
     this.persist({ entries: [] }, () => this.#snapshots.save(meta, sections, true, done));
   }
 
-  /** Removes segments that hold only what a stored snapshot covers, up to `index`. Goes on in the background. */
+  /** Removes, in the background, the segments that a stored snapshot covers up to `index`. */
   dropBefore(index: LogIndex): void {
     const covered = Math.min(index, this.#snapshots.stored[0]?.index ?? 0);
     const first = this.#segments.findLastIndex((segment) => segment.startIndex <= covered);
     if (first > 0) this.#removeSegments(first);
   }
 
-  /** Clock time when the oldest batch that is not durable yet was handed over; for the write watchdog. */
+  /**
+   * Returns when the oldest batch that is not yet durable was submitted. The disk watchdog uses
+   * this.
+   */
   oldestUnsyncedSince(): number | undefined {
     return this.#busySince ?? this.#queue.since;
   }
 
-  /** Something cannot be written for lack of room. */
+  /** Whether a write is waiting for disk space. */
   get waitsForRoom(): boolean {
     return this.#guard.waits;
   }
 
-  /** Gives up what waits for room; nothing may be persisted any more. */
+  /**
+   * Abandons the writes that are waiting for disk space. `persist` must not be called afterwards.
+   */
   stop(): void {
     this.#guard.stop();
   }
 
-  /** After `stop`: nothing is on its way to the disk any more. */
+  /** Whether all disk operations have ended after `stop`. */
   get quiet(): boolean {
     const writes = Number(this.oldestUnsyncedSince() !== undefined);
     return writes + this.#removals + this.#snapshots.underWay <= this.#guard.abandoned;
   }
 
-  /** Bytes of entries that wait for the frame under way. */
+  /** The size of the entries queued behind the frame being written. */
   get waitingBytes(): number {
     return this.#queue.bytes;
   }
@@ -217,9 +238,9 @@ export class LogStore {
   }
 
   /**
-   * Puts a copy of the last segment in its place. A sync that failed, and ended the process before this one, may have left
-   * its frame in the page cache, marked as written: it can be read, and no later sync would ever write it. Writing it
-   * once more where it stands could tear what was synced long ago.
+   * Replaces the last segment with a fresh copy. If the previous process died of a failed sync, its
+   * frame may be in the page cache and marked clean: readable, but never written by a later sync.
+   * Rewriting it in place could tear data that was synced long ago.
    */
   *#renew(file: string): Flow {
     const copy = file + TEMPORARY_SUFFIX;
@@ -247,7 +268,7 @@ export class LogStore {
     if (hasContent(frame)) yield* this.#append(frame);
     else yield* wait((done) => this.#clock.defer(done));
     if (this.#guard.failed) return;
-    // The next frame goes to the disk before those who waited for this one are told: the disk never idles.
+    // Start the next frame before running this one's callbacks, so that the disk never idles.
     this.#idle();
     for (const done of frame.dones) done();
   }
@@ -257,12 +278,12 @@ export class LogStore {
     const goesOn =
       tail !== undefined && frame.mark === undefined && this.#offset < this.#segmentBytes;
     if (goesOn && (yield* this.#extend(segmentFile(tail.sequence), frame))) return;
-    // A segment with a successor ends with its last frame, or recovery would take the rest for damage.
+    // Only the last segment may have trailing bytes, or recovery would treat them as corruption.
     if (tail !== undefined && this.#ragged) yield* this.#cut(segmentFile(tail.sequence));
     yield* this.#begin((tail?.sequence ?? 0) + 1, frame);
   }
 
-  /** Writes the frame at the end of the last segment. @returns false when there was no room for it */
+  /** Appends the frame to the last segment. Returns false if the disk is full. */
   *#extend(file: string, frame: PendingFrame): Flow<boolean> {
     const encoded = this.#encode(frame, false);
     if (yield* this.#store(file, this.#offset, encoded.bytes)) {
@@ -273,7 +294,10 @@ export class LogStore {
     return false;
   }
 
-  /** Writes the frame into a new segment. A mark always begins one, so that all before it can go. */
+  /**
+   * Writes the frame to a new segment. A snapshot mark always starts one, so that all earlier
+   * segments can be removed.
+   */
   *#begin(sequence: number, frame: PendingFrame): Flow {
     const encoded = this.#encode(frame, true);
     yield* this.#storeAnew(segmentFile(sequence), encoded.bytes);
@@ -284,7 +308,7 @@ export class LogStore {
     if (frame.mark !== undefined) this.#resetTo(frame.mark.index);
   }
 
-  /** The end of the log is behind this frame. */
+  /** Advances the end of the log past a frame that is now durable. */
   #durable({ payload, bytes, crc }: Encoded, offset: number): void {
     this.#offset = offset + bytes.length;
     this.#frameSequence += 1;
@@ -304,7 +328,9 @@ export class LogStore {
     this.#ragged = false;
   }
 
-  /** Writes and syncs a file that holds nothing else. Without room it is made of the room set aside, or waits. */
+  /**
+   * Writes and syncs a new file. If the disk is full, it uses the reserve file or waits for space.
+   */
   *#storeAnew(file: string, bytes: Uint8Array): Flow {
     while (!(yield* this.#store(file, 0, bytes))) {
       const reserve = this.#reserve;
@@ -318,7 +344,7 @@ export class LogStore {
     }
   }
 
-  /** @returns false when there was no room. */
+  /** Writes and syncs the bytes. Returns false if the disk is full. */
   *#store(file: string, offset: number, bytes: Uint8Array): Flow<boolean> {
     return yield* this.#guard.fits(`write ${file}`, (done) =>
       this.#disk.store(file, offset, bytes, done),

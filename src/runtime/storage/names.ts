@@ -1,24 +1,27 @@
 /**
- * Names of the files of one cell's disk. Numbers are 16 hex digits, so that names sort as the numbers do:
- * `log-<segment>`, `snapshot-<index>-<term>`, `identity` (or `dropped`), `reserve`; a file that is not finished yet ends
- * in `.tmp`.
+ * The file names in a cell's storage: `log-<segment>`, `snapshot-<index>-<term>`, `identity` (or
+ * `dropped`) and `reserve`. Numbers have 16 hex digits, so names sort numerically. Incomplete files
+ * end in `.tmp`.
  */
 import type { LogIndex, Term } from '../../core/lib/ids.ts';
 import type { Disk } from '../../ports/disk.ts';
 
-/** What reading a log back needs: also a copy of a disk will do. */
+/** The disk operations needed to read a log. A copy of a disk also provides them. */
 export type DiskReader = Pick<Disk, 'list' | 'read'>;
 
 export const IDENTITY_FILE = 'identity';
-/** Room that is set aside for the log. */
+/** The file that reserves disk space for the log. */
 export const RESERVE_FILE = 'reserve';
 export const TEMPORARY_SUFFIX = '.tmp';
-/** Takes the place of the identity while a log is removed, which others hold: what is left beside it goes as well. */
+/**
+ * Replaces the identity file while a log that other nodes have is being deleted. Any files left
+ * next to it are deleted too.
+ */
 export const DROPPED_FILE = 'dropped';
 /** The record of the log that a joining node keeps, and the prefix of that log's files (`previous-log.ts`). */
 export const PREVIOUS_FILE = 'previous';
 export const PREVIOUS_PREFIX = 'previous-';
-/** The name of that record until all files have been renamed. */
+/** The name of the `previous` record until all files have been renamed. */
 export const LEAVING_FILE = 'leaving';
 
 const SEGMENT = /^log-([0-9a-f]{16})$/;
@@ -26,7 +29,7 @@ const SNAPSHOT = /^snapshot-([0-9a-f]{16})-([0-9a-f]{16})$/;
 
 export interface SegmentFile {
   readonly file: string;
-  /** From 1, rises by one per segment. */
+  /** The segment number, starting at 1 and increasing by one. */
   readonly sequence: number;
 }
 
@@ -37,11 +40,11 @@ export interface SnapshotFile {
 }
 
 export interface StorageFiles {
-  /** By rising sequence. */
+  /** The segments, oldest first. */
   readonly segments: readonly SegmentFile[];
-  /** Newest first. */
+  /** The snapshots, newest first. */
   readonly snapshots: readonly SnapshotFile[];
-  /** What an interrupted write left behind. */
+  /** Files left by interrupted writes. */
   readonly temporary: readonly string[];
 }
 
@@ -53,7 +56,7 @@ export function snapshotFile(index: LogIndex, term: Term): string {
   return `snapshot-${hex(index)}-${hex(term)}`;
 }
 
-/** Files with other names are left alone. */
+/** Lists the log's files, ignoring files with other names. */
 export function listStorage(disk: DiskReader): StorageFiles {
   const segments: SegmentFile[] = [];
   const snapshots: SnapshotFile[] = [];
@@ -71,7 +74,10 @@ export function listStorage(disk: DiskReader): StorageFiles {
   return { segments, snapshots, temporary };
 }
 
-/** Of the log. What is left of an identity is not: the next one is written over it, perhaps while the log is repaired. */
+/**
+ * Whether the file is a temporary segment or snapshot. A temporary identity is excluded, because it
+ * may be overwritten while the log is being repaired.
+ */
 function isTemporary(file: string): boolean {
   if (!file.endsWith(TEMPORARY_SUFFIX)) return false;
   const name = file.slice(0, -TEMPORARY_SUFFIX.length);

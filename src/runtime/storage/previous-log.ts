@@ -1,9 +1,10 @@
 /**
- * The log that a node keeps while it joins a cell as a new member (PROTOCOL §1). Its files are renamed with the prefix
- * `previous-`, which needs no disk space. The record `previous` says where the node is going.
+ * The log that a node keeps while it joins a cell as a new member. Its files are renamed with the
+ * prefix `previous-`, which needs no disk space. The `previous` record names the cell that the node
+ * is joining. See docs/internals/raft.md.
  *
- * The record is first written as `leaving`. From then on the old log is never opened as the current one again, and a restart
- * finishes the renaming.
+ * The record is first written as `leaving`. From then on the old log is never opened as the current
+ * one, and a restart finishes the renaming.
  */
 import type { CellId, LogIndex, NodeId } from '../../core/lib/ids.ts';
 import type { Disk } from '../../ports/disk.ts';
@@ -27,13 +28,13 @@ export interface PreviousLog {
   readonly cell: CellId;
   /** The last entry that is known to be committed. */
   readonly agreed: LogIndex;
-  /** The cell that has all its runs now. It is `cell` itself for a member that was evicted. */
+  /** The cell that now has all the log's runs. For an evicted member, this is `cell` itself. */
   readonly target: CellId;
   /** The nodes that could lead `target`, as far as this node knows. */
   readonly targetNodes: readonly NodeId[];
 }
 
-/** @returns undefined if no log is kept. */
+/** Reads the record of the previous log, or returns undefined if no log is kept. */
 export function readPrevious(disk: DiskReader): PreviousLog | undefined {
   const fields = readSmall(disk, isLeaving(disk) ? LEAVING_FILE : PREVIOUS_FILE);
   if (!Array.isArray(fields)) return undefined;
@@ -61,7 +62,10 @@ export function* setAside(disk: Disk, guard: DiskGuard, previous: PreviousLog): 
   yield* finishSettingAside(disk, guard);
 }
 
-/** The identity goes first: a disk that kept its identity without its log could vote twice in one term. */
+/**
+ * Renames the log's files. The identity is invalidated first, because a disk that kept it without
+ * its log could vote twice in one term.
+ */
 export function* finishSettingAside(disk: Disk, guard: DiskGuard): Flow {
   if (disk.list().includes(IDENTITY_FILE))
     yield* rename(disk, guard, [[IDENTITY_FILE, DROPPED_FILE]]);
@@ -79,7 +83,10 @@ export function* updatePrevious(disk: Disk, guard: DiskGuard, previous: Previous
   yield* write(disk, guard, PREVIOUS_FILE, previous);
 }
 
-/** The record goes first, so that a partly removed log is never used. Also removes what an interrupted removal left. */
+/**
+ * Removes the previous log, or the remains of an interrupted removal. The record is deleted first,
+ * so a partly removed log is never used.
+ */
 export function* removePrevious(disk: Disk, guard: DiskGuard): Flow {
   if (disk.list().includes(PREVIOUS_FILE))
     yield* wait((done) => removeFiles(disk, guard, [PREVIOUS_FILE], done));

@@ -1,13 +1,15 @@
 /**
- * Reads a log back after a restart. Only reads: what has to be repaired (a torn tail to cut, leftovers to remove) is
- * handed to the LogStore, which does it before anything else. So the same function also serves offline readers and
- * the simulator's checkers, on a copy of a disk.
+ * Reads a log back after a restart. It never writes: repairs, such as truncating a torn tail or
+ * removing leftovers, are passed to the `LogStore`, which performs them first. Offline tools and
+ * the simulator's checkers can therefore use it on a copy of a disk.
  *
- * Why a bad frame is torn or damage: there is one write and sync at a time, so whatever has a successor was synced.
- *  1. Bad last frame, nothing whole after it: the write that a crash interrupted. It was never acknowledged: cut it.
- *  2. Bad frame with a whole frame after it, or in a segment that has a successor: bytes that were synced have changed.
- *  3. A snapshot ahead of the log, or at odds with it: it was stored, but the crash came before its mark was written
- *     (PROTOCOL §10 row 19). It holds committed state only, so it wins and the log is reset to it.
+ * Frames are written and synced one at a time, so any frame with a successor was synced. Hence:
+ * 1. A bad last frame with nothing intact after it is a write that a crash interrupted. It was
+ *    never acknowledged, so it is truncated.
+ * 2. A bad frame followed by an intact frame or another segment is corruption of synced data.
+ * 3. A snapshot that is ahead of the log or conflicts with it was stored just before a crash, and
+ *    its mark is missing. It holds only committed state, so the log is reset to it.
+ *    See docs/internals/scenarios.md.
  */
 import type { LogIndex } from '../../core/lib/ids.ts';
 import { isSkeinError } from '../../errors.ts';
@@ -29,13 +31,13 @@ export interface Damage {
   readonly file: string;
   readonly offset: number;
   readonly reason: string;
-  /** Nothing is damaged: another version of Skein wrote this, and this one cannot read it. */
+  /** Set if the data is intact but was written by a version of Skein that this one cannot read. */
   readonly foreign?: true;
 }
 
 export interface SegmentState {
   readonly sequence: number;
-  /** Everything up to this index must be covered by a snapshot before the segments before this one may go. */
+  /** Earlier segments may be removed once a snapshot covers this index. */
   readonly startIndex: LogIndex;
 }
 
@@ -43,19 +45,21 @@ export type Repair =
   | { readonly type: 'remove'; readonly file: string }
   | { readonly type: 'truncate'; readonly file: string; readonly length: number };
 
-/** What the LogStore needs to go on where the log ends. */
+/** The state that the `LogStore` needs to append to the recovered log. */
 export interface WriterState {
   readonly segments: readonly SegmentState[];
-  /** End of the last good frame in the last segment. */
+  /** The end of the last intact frame in the last segment. */
   readonly offset: number;
-  /** Sequence and crc of the last good frame, 0 for none. */
+  /**
+   * The sequence number of the last intact frame. `link` is its CRC. Both are 0 if there is none.
+   */
   readonly frameSequence: number;
   readonly link: number;
-  /** Last entry in the frames (not raised by a snapshot that waits for its mark). */
+  /** The last entry in the frames, ignoring a snapshot whose mark has not been written. */
   readonly last: LogPosition;
-  /** Stored snapshots that are whole, as far as they were looked at, newest first. */
+  /** The stored snapshots that were not found to be corrupt, newest first. */
   readonly snapshots: readonly LogPosition[];
-  /** This snapshot is in force but the log does not say so yet. */
+  /** A snapshot that is in effect but whose mark is not in the log yet. */
   readonly reset: SnapshotMeta | undefined;
   readonly repairs: readonly Repair[];
 }
@@ -63,15 +67,18 @@ export interface WriterState {
 export interface Recovered {
   readonly hard: HardState;
   readonly snapshot: Snapshot | undefined;
-  /** After the snapshot, contiguous. */
+  /** The contiguous entries after the snapshot. */
   readonly entries: readonly Entry[];
-  /** Nothing was ever written here. */
+  /** Whether nothing was ever written to this log. */
   readonly empty: boolean;
-  /** The last frame was incomplete and is not part of the result. */
+  /** Whether the last frame was incomplete and has been left out. */
   readonly torn: boolean;
-  /** This disk may not vote any more. The rest of the result is what could be read before the damage. */
+  /**
+   * Set if the log is corrupt, in which case the disk must not vote. The other fields hold what was
+   * readable before the corruption.
+   */
   readonly damage?: Damage;
-  /** Damaged snapshots that an older one and the log made up for. */
+  /** Corrupt snapshots that were replaced by an older snapshot plus the log. */
   readonly skipped: readonly string[];
   readonly writer: WriterState;
 }
@@ -122,7 +129,10 @@ export function recoverLog(disk: DiskReader): Recovered {
   };
 }
 
-/** The segments before a gap are what an interrupted removal left: fine, if a snapshot covers them (see `gap`). */
+/**
+ * Returns the newest contiguous segments. Segments before a gap are left from an interrupted
+ * removal, which is harmless if a snapshot covers them (see `gap`).
+ */
 function newestRun(segments: readonly SegmentFile[]): readonly SegmentFile[] {
   let first = segments.length - 1;
   while (first > 0 && segments[first - 1]!.sequence === segments[first]!.sequence - 1) first -= 1;
@@ -172,7 +182,7 @@ function replaySegment(log: LogRead, segment: SegmentFile, scan: SegmentScan): v
   if (scan.frames.length > 0) log.offset = scan.end;
 }
 
-/** The segment is empty or ends in a bad frame. Decides what that means. */
+/** Decides whether an empty segment or a bad final frame is a torn write or corruption. */
 function endTorn(log: LogRead, segment: SegmentFile, scan: SegmentScan, isLast: boolean): void {
   const { offset, reason, torn, foreign } = scan.fault ?? {
     offset: 0,
@@ -180,7 +190,8 @@ function endTorn(log: LogRead, segment: SegmentFile, scan: SegmentScan, isLast: 
     torn: true,
     foreign: undefined,
   };
-  // A segment is begun only after everything before it was synced, and segments are removed only after a later one was.
+  // A segment is started only after all earlier data is synced, and segments are removed only after
+  // a later one is synced.
   const wasSynced =
     !isLast || (scan.frames.length === 0 && log.segments.length === 0 && segment.sequence > 1);
   if (!torn || wasSynced) {
@@ -192,7 +203,7 @@ function endTorn(log: LogRead, segment: SegmentFile, scan: SegmentScan, isLast: 
   else log.repairs.push({ type: 'truncate', file: segment.file, length: scan.end });
 }
 
-/** The newest whole snapshot that the log can go on from. */
+/** Returns the newest intact snapshot that the log can continue from. */
 function newestSnapshot(
   disk: DiskReader,
   files: readonly SnapshotFile[],
@@ -218,7 +229,7 @@ function readSnapshot(disk: DiskReader, file: string): Snapshot | undefined {
   }
 }
 
-/** Is something missing between the snapshot and the log? */
+/** Returns the damage if data is missing between the snapshot and the log. */
 function gap(
   files: readonly SnapshotFile[],
   snapshot: Snapshot | undefined,
@@ -230,7 +241,8 @@ function gap(
   if (newest !== undefined && log.segments.length === 0) {
     return { file: newest.file, offset: 0, reason: 'there is a snapshot, but its log is gone' };
   }
-  // Stored whole, maybe in force, and its bytes have changed since: the log before it does not make up for it.
+  // This snapshot was stored intact and may have been in effect, but is now corrupt. The older log
+  // cannot replace it.
   const lost = files.find((file) => skipped.includes(file.file) && isAhead(file, log.replay));
   if (lost !== undefined)
     return {
@@ -265,7 +277,10 @@ function entriesAfter(log: LogReplay, snapshot: Snapshot | undefined): readonly 
   return log.entries.slice(snapshot.meta.index - log.base.index);
 }
 
-/** The term of a snapshot was seen by this node, though the crash came before it was written down; no vote was given in it. */
+/**
+ * Raises the term to the snapshot's. The node had seen that term but crashed before persisting it,
+ * so it cast no vote in it.
+ */
 function raised(hard: HardState, { term }: SnapshotMeta): HardState {
   return hard.term >= term ? hard : { term, votedFor: '' };
 }

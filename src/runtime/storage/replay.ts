@@ -1,18 +1,18 @@
-/** What a sequence of frames amounts to. */
+/** Reconstructs the log's state by replaying a sequence of frames. */
 import type { LogIndex, Term } from '../../core/lib/ids.ts';
 import type { Entry, HardState } from '../../core/raft/types.ts';
 import { invalid } from '../../protocol/reader.ts';
 import type { FramePayload, LogPosition } from './frame.ts';
 
-/** Where a frame stands: first of all that are read, first of a later segment, or anywhere else. */
+/** A frame's position: the first frame read (`run`), the first of a later segment, or any other. */
 export type FramePlace = 'run' | 'segment' | 'inner';
 
 export class LogReplay {
   hard: HardState = { term: 0, votedFor: '' };
-  /** The place before the first entry. Term 0 = not known. */
+  /** The position just before the first entry. Term 0 means unknown. */
   base: LogPosition = { index: 0, term: 0 };
   entries: Entry[] = [];
-  /** Index of the last snapshot mark: nothing may be cut below it. */
+  /** The index of the last snapshot mark. The log may not be truncated below it. */
   #mark = 0;
 
   get last(): LogPosition {
@@ -20,13 +20,16 @@ export class LogReplay {
     return entry === undefined ? this.base : { index: entry.index, term: entry.term };
   }
 
-  /** Term of the entry at `index`, 0 if not known. */
+  /** Returns the term of the entry at `index`, or 0 if it is unknown. */
   termAt(index: LogIndex): Term {
     if (index === this.base.index) return this.base.term;
     return this.entries[index - this.base.index - 1]?.term ?? 0;
   }
 
-  /** @throws SkeinError FRAME_INVALID when the frame contradicts what came before. */
+  /**
+   * Applies a frame.
+   * @throws SkeinError FRAME_INVALID if the frame contradicts earlier ones.
+   */
   apply(payload: FramePayload, place: FramePlace): void {
     const { start, hard, mark, truncateAfter, entries } = payload;
     if ((start === undefined) !== (place === 'inner'))
@@ -57,7 +60,10 @@ export class LogReplay {
     }
   }
 
-  /** Below `base` only when older segments are gone: they held nothing that the snapshot does not cover. */
+  /**
+   * Truncates the log. `after` can be below `base` only if older segments were removed, and the
+   * snapshot covers those.
+   */
   #truncate(after: LogIndex): void {
     if (after < this.#mark) throw invalid('entries of the snapshot were cut off');
     if (after < this.base.index) this.base = { index: after, term: 0 };

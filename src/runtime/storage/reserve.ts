@@ -1,7 +1,8 @@
 /**
- * Room for the log that is set aside while there is plenty: a file of bytes that no file system can leave out or make
- * smaller. On a full disk it becomes the next segment, and frames are written over what it holds. Its blocks never belong
- * to nobody in between, so whoever fills the disk cannot take them.
+ * Reserves disk space for the log while there is plenty, as a file of random bytes that no file
+ * system can compress or make sparse. When the disk is full, the file is renamed to the next
+ * segment and overwritten with frames. Its blocks are never freed in between, so the process
+ * filling the disk cannot take them.
  */
 import type { Clock } from '../../ports/clock.ts';
 import type { Disk, DiskRoom } from '../../ports/disk.ts';
@@ -9,13 +10,16 @@ import { isDiskFull } from '../../ports/disk.ts';
 import type { DiskGuard } from './disk-guard.ts';
 import { RESERVE_FILE, TEMPORARY_SUFFIX } from './names.ts';
 
-/** Set aside for the log on each node that holds it. */
+/** The disk space reserved for the log on each node that stores it. */
 export const LOG_RESERVE_BYTES = 16 * 1024 * 1024;
-/** Largest share of a disk that is set aside for the log; it counts on small disks. */
+/** The maximum share of the disk reserved for the log. It matters only on small disks. */
 export const LOG_RESERVE_SHARE = 0.05;
-/** It is written in pieces of this size, each synced, so that the log never waits long behind them. */
+/**
+ * The reserve is written and synced in pieces of this size, so that log writes never wait long
+ * behind it.
+ */
 const PIECE_BYTES = 1024 * 1024;
-/** Between two looks at whether there is room for it. */
+/** The interval between checks for enough space to create the reserve. */
 const LOOK_EVERY_MS = 5000;
 
 export class LogReserve {
@@ -31,14 +35,14 @@ export class LogReserve {
     this.#guard = guard;
   }
 
-  /** There is one, as far as is known without a look. */
+  /** Whether the reserve file exists. The answer is cached after the first check. */
   get ready(): boolean {
     if (this.#state === 'unknown')
       this.#state = this.#disk.list().includes(RESERVE_FILE) ? 'ready' : 'none';
     return this.#state === 'ready';
   }
 
-  /** To be called again and again: sets room aside where there is plenty. */
+  /** Creates the reserve if it is missing and there is plenty of space. Call this periodically. */
   keep(): void {
     const now = this.#clock.now();
     if (this.ready || this.#state === 'making' || now < this.#lookAt || this.#guard.failed) return;
@@ -51,7 +55,7 @@ export class LogReserve {
     });
   }
 
-  /** The file is called `name` from now on, or there was none. */
+  /** Renames the reserve file to `name`, ignoring errors. */
   give(name: string, done: () => void): void {
     this.#state = 'none';
     this.#lookAt = this.#clock.now() + LOOK_EVERY_MS;
@@ -87,7 +91,7 @@ function reserveBytes({ total }: DiskRoom): number {
   return Math.floor(Math.min(LOG_RESERVE_BYTES, total * LOG_RESERVE_SHARE));
 }
 
-/** Bytes that do not compress, the same for the same seed (xorshift32). */
+/** Returns deterministic, incompressible bytes (xorshift32). */
 function noise(length: number, seed: number): Uint8Array {
   const words = new Uint32Array(Math.ceil(length / 4));
   let state = (seed + 1) | 0;

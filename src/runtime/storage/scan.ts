@@ -1,4 +1,4 @@
-/** Reads the frames of one segment and tells a torn tail from damage. */
+/** Reads the frames of one segment, and distinguishes a torn tail from corruption. */
 import { isSkeinError } from '../../errors.ts';
 import {
   decodePayload,
@@ -20,28 +20,31 @@ export interface ScanFault {
   readonly offset: number;
   readonly reason: string;
   /**
-   * Nothing whole follows, so this may be the one write that had not been synced. False: it had been synced, since a
-   * later frame was written after that.
+   * Whether no intact frame follows, so this may be the one unsynced write. If a later frame
+   * exists, this one had been synced.
    */
   readonly torn: boolean;
-  /** Its checksum is right, and yet it cannot be decoded: another version wrote it. */
+  /**
+   * Set if the checksum is valid but the frame cannot be decoded, which means that another version
+   * wrote it.
+   */
   readonly foreign?: true;
 }
 
 export interface SegmentScan {
   readonly frames: readonly ScannedFrame[];
-  /** Where the last good frame ends. */
+  /** The offset at which the last intact frame ends. */
   readonly end: number;
   readonly fault?: ScanFault;
 }
 
-/** What the next frame must say of itself and of the frame before it. */
+/** The sequence number and link that the next frame must have. */
 export interface Expected {
   readonly sequence: number;
   readonly link: number;
 }
 
-/** @param expected undefined when the segment before was removed. */
+/** @param expected Undefined if the previous segment was removed. */
 export function scanSegment(bytes: Uint8Array, expected: Expected | undefined): SegmentScan {
   const frames: ScannedFrame[] = [];
   let next = expected;
@@ -83,7 +86,7 @@ function scanFrame(
     };
   }
   if (!payloadIsWhole(bytes, offset, header)) {
-    // The length is trusted, so that nothing inside the payload can pass for a frame.
+    // Trust the header's length, so that payload bytes are not mistaken for a frame.
     const end = Math.min(frameEnd(bytes, offset), bytes.length);
     return {
       offset,

@@ -1,11 +1,14 @@
-/** Small files beside a log, which only make a node wiser. Each is whole or not there, and one that cannot be written ends nobody. */
+/**
+ * Small, non-essential files next to the log. Each is written atomically, and a failed write is not
+ * fatal.
+ */
 import { decode, encode } from 'cborg';
 import type { Disk, DiskDone } from '../../ports/disk.ts';
 import { readU32, writeU32 } from '../../protocol/bytes.ts';
 import { crc32c } from './crc.ts';
 import { TEMPORARY_SUFFIX, type DiskReader } from './names.ts';
 
-/** @returns undefined where there is no such file, or it is not whole. */
+/** Reads a small file. Returns undefined if it is missing or corrupt. */
 export function readSmall(disk: DiskReader, name: string): unknown {
   if (!disk.list().includes(name)) return undefined;
   const bytes = disk.read(name);
@@ -23,7 +26,10 @@ export function encodeSmall(value: unknown): Uint8Array {
   return bytes;
 }
 
-/** @param synced it is to be there after a power cut, too. */
+/**
+ * Replaces a small file atomically.
+ * @param synced Whether it must survive a power failure.
+ */
 export function writeSmall(
   disk: Disk,
   name: string,

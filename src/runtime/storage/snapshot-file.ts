@@ -1,11 +1,13 @@
 /**
- * A snapshot as a file: the state at one log index, in sections that only the reducer understands.
+ * The snapshot file format: the state at one log index, in sections that only the reducer
+ * interprets.
  *
- * file    = magic u32, header length u32, header, crc u32, sections
- * header  = index, term, count of sections (varints), then the config as CBOR up to the end
- * section = length u32, data, crc u32
+ *     file    = magic u32, header length u32, header, crc u32, sections
+ *     header  = index, term, section count (varints), then the config as CBOR up to the end
+ *     section = length u32, data, crc u32
  *
- * Each crc goes on from the one before, so sections cannot change places, and a cut file is noticed by its count.
+ * Each CRC is seeded with the previous one, so sections cannot be reordered. The section count
+ * reveals a truncated file.
  */
 import { assert } from '../../core/lib/assert.ts';
 import type { SnapshotMeta } from '../../core/raft/types.ts';
@@ -15,7 +17,7 @@ import { SNAPSHOT_BYTES_MAX } from '../../protocol/limits.ts';
 import { invalid } from '../../protocol/reader.ts';
 import { crc32c } from './crc.ts';
 
-/** Bytes that are put together and written at a time: about 1 ms of work. */
+/** The bytes assembled and written at a time, which is about 1 ms of work. */
 export const SNAPSHOT_SLICE_BYTES = 512 * 1024;
 
 /** "SKS1". */
@@ -26,12 +28,15 @@ export interface Snapshot {
   readonly sections: readonly Uint8Array[];
 }
 
-/** Cuts the file into slices. Each is a view of one buffer and valid until the next is asked for. */
+/**
+ * Yields the file in slices. Each is a view of one shared buffer, valid until the next is
+ * requested.
+ */
 export function* snapshotSlices(
   snapshot: Snapshot,
   sliceBytes = SNAPSHOT_SLICE_BYTES,
 ): Generator<Uint8Array> {
-  // Most snapshots are small: making room for a whole slice would cost more than all the rest.
+  // Most snapshots are small, and allocating a full slice would cost more than everything else.
   const buffer = new Uint8Array(Math.min(sliceBytes, fileBytes(snapshot)));
   let used = 0;
   let total = 0;
@@ -67,7 +72,7 @@ function fileBytes({ meta, sections }: Snapshot): number {
   return 8 + header + 4 + sections.reduce((sum, section) => sum + 8 + section.length, 0);
 }
 
-/** The file piece by piece; `crc` stands for the crc of all pieces so far. */
+/** Yields the pieces of the file. `crc` is a placeholder for the CRC of all pieces so far. */
 function* parts({ meta, sections }: Snapshot): Generator<Uint8Array | 'crc'> {
   const config = encodeConfig(meta.config);
   const length =
@@ -92,7 +97,10 @@ function* parts({ meta, sections }: Snapshot): Generator<Uint8Array | 'crc'> {
   }
 }
 
-/** Sections are views into `bytes`. @throws SkeinError FRAME_INVALID when anything is damaged, missing or left over. */
+/**
+ * Decodes a snapshot file. The sections are views into `bytes`.
+ * @throws SkeinError FRAME_INVALID if any data is corrupt, missing or extra.
+ */
 export function decodeSnapshot(bytes: Uint8Array): Snapshot {
   if (bytes.length > SNAPSHOT_BYTES_MAX) throw invalid('snapshot is over the size limit');
   const reader = new ByteReader(bytes);
@@ -109,14 +117,17 @@ export function decodeSnapshot(bytes: Uint8Array): Snapshot {
   return { meta, sections };
 }
 
-/** What it begins with says all but the state. @throws SkeinError FRAME_INVALID when that is damaged. */
+/**
+ * Decodes only the header of a snapshot file.
+ * @throws SkeinError FRAME_INVALID if the header is corrupt.
+ */
 export function decodeSnapshotMeta(bytes: Uint8Array): SnapshotMeta {
   return readHeader(new ByteReader(bytes)).meta;
 }
 
 function readHeader(reader: ByteReader): {
   readonly meta: SnapshotMeta;
-  /** How many sections there are. */
+  /** The number of sections. */
   readonly count: number;
   readonly crc: number;
 } {
@@ -132,7 +143,10 @@ function readHeader(reader: ByteReader): {
   return { meta: { index, term, config }, count, crc };
 }
 
-/** Compares the crc at the reader's place with that of the bytes since `start`. @returns the seed of the next one. */
+/**
+ * Checks the CRC at the reader's position against the bytes since `start`. Returns the seed for the
+ * next CRC.
+ */
 function checkCrc(reader: ByteReader, start: number, seed: number): number {
   const crc = crc32c(reader.bytes, start, reader.position, seed);
   if (reader.remaining < 4) throw invalid('snapshot ends too early');
@@ -142,7 +156,10 @@ function checkCrc(reader: ByteReader, start: number, seed: number): number {
   return crc;
 }
 
-/** The sections that can be read, undefined in place of the others; as far as their lengths lead. Never throws. */
+/**
+ * Returns the intact sections, with undefined for corrupt ones, as far as the length prefixes can
+ * be followed. It never throws.
+ */
 export function snapshotPieces(bytes: Uint8Array): readonly (Uint8Array | undefined)[] {
   const pieces: (Uint8Array | undefined)[] = [];
   if (bytes.length < 12) return pieces;
@@ -150,7 +167,7 @@ export function snapshotPieces(bytes: Uint8Array): readonly (Uint8Array | undefi
   while (at + 8 <= bytes.length) {
     const end = at + 4 + readU32(bytes, at);
     if (end + 4 > bytes.length) break;
-    // What was stored for the part before is the seed, whatever became of its bytes.
+    // Seed with the previous part's stored CRC, which works even if that part's data is corrupt.
     const isWhole = crc32c(bytes, at, end, readU32(bytes, at - 4)) === readU32(bytes, end);
     pieces.push(isWhole ? bytes.subarray(at + 4, end) : undefined);
     at = end + 4;

@@ -1,4 +1,4 @@
-/** Stores snapshots one after the other: write, sync, rename, sync the folder. */
+/** Stores snapshots one at a time: write, sync, rename, sync the directory. */
 import { assert } from '../../core/lib/assert.ts';
 import type { LogIndex } from '../../core/lib/ids.ts';
 import type { SnapshotMeta } from '../../core/raft/types.ts';
@@ -10,15 +10,18 @@ import { snapshotFile } from './names.ts';
 import { snapshotSlices } from './snapshot-file.ts';
 import { storeWhole } from './whole-file.ts';
 
-/** Snapshots on disk: the newest, and the one before in case it turns out to be damaged. */
+/**
+ * The number of snapshots kept on disk: the newest, and the previous one in case the newest is
+ * corrupt.
+ */
 export const SNAPSHOTS_KEPT = 2;
-/** Snapshots that may wait to be written. */
+/** The maximum number of snapshots queued for writing. */
 export const SNAPSHOTS_WAITING_MAX = 8;
 
 interface Job {
   readonly meta: SnapshotMeta;
   readonly sections: readonly Uint8Array[];
-  /** It will be put in force. */
+  /** Whether the log will be reset to this snapshot. */
   readonly needed: boolean;
   readonly done: () => void;
 }
@@ -29,7 +32,7 @@ export class SnapshotStore {
   readonly #jobs: Job[] = [];
   #busy = false;
   #removals = 0;
-  /** Newest first. */
+  /** The stored snapshots, newest first. */
   #stored: readonly LogPosition[];
 
   constructor(disk: Disk, guard: DiskGuard, stored: readonly LogPosition[]) {
@@ -38,7 +41,7 @@ export class SnapshotStore {
     this.#stored = stored;
   }
 
-  /** How many things it does side by side: it writes a snapshot, and removes older ones. */
+  /** The number of snapshot writes and removals in progress. */
   get underWay(): number {
     return Number(this.#busy) + this.#removals;
   }
@@ -49,8 +52,9 @@ export class SnapshotStore {
   }
 
   /**
-   * One that is not newer than what is stored is done at once: it is stale. Unless it is needed: what is newer may have come from a
-   * leader of before, and was never put in force. Not to be called from outside a callback.
+   * Queues a snapshot. One that is not newer than the stored ones is stale and completes
+   * immediately, unless it is `needed`: the newer one may have come from an earlier leader and
+   * never taken effect. Call this only from a callback, because `done` may run synchronously.
    */
   save(
     meta: SnapshotMeta,
@@ -63,7 +67,10 @@ export class SnapshotStore {
     this.#next();
   }
 
-  /** The log was reset to the snapshot at `index`: older ones have nothing to go on from. */
+  /**
+   * Removes the snapshots older than `index`. The log was reset to that index, so it cannot
+   * continue from them.
+   */
   removeBefore(index: LogIndex, done: () => void): void {
     this.#prune(
       this.#stored.filter((snapshot) => snapshot.index >= index),
@@ -120,7 +127,7 @@ export class SnapshotStore {
   }
 }
 
-/** Removes files in this order, then syncs the folder. */
+/** Removes the files in order, then syncs the directory. */
 export function removeFiles(
   disk: Disk,
   guard: DiskGuard,
@@ -133,7 +140,7 @@ export function removeFiles(
 
 function* remove(disk: Disk, guard: DiskGuard, names: readonly string[]): Flow {
   for (const name of names)
-    // Where changes are written beside what they replace, removing needs room as well.
+    // On a copy-on-write file system, removing a file also needs space.
     while (!(yield* guard.fits(`remove ${name}`, (done) => disk.remove(name, done))))
       yield* wait((done) => guard.whenRoom(done));
   yield* guard.done('sync folder', (done) => disk.syncFolder(done));

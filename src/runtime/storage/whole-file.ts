@@ -1,13 +1,13 @@
 /**
- * Stores a file that is there as a whole or not at all: written under another name, synced, renamed. Without room for it
- * what there is of it goes, so that others have that room, and it is begun anew when there may be more.
+ * Stores a file atomically: it is written under a temporary name, synced and renamed. If the disk
+ * is full, the partial file is removed to free its space, and the write is retried later.
  */
 import type { Disk } from '../../ports/disk.ts';
 import { run, wait, type Flow } from '../flow.ts';
 import type { DiskGuard } from './disk-guard.ts';
 import { TEMPORARY_SUFFIX } from './names.ts';
 
-/** @param pieces one after the other; asked for anew with each try. */
+/** @param pieces Returns the file's content in order. It is called again for each attempt. */
 export function storeWhole(
   disk: Disk,
   guard: DiskGuard,
@@ -26,13 +26,13 @@ function* store(
 ): Flow {
   const temporary = name + TEMPORARY_SUFFIX;
   while (!(yield* fits(disk, guard, name, pieces()))) {
-    // The file may not exist, and what is left of it is cut off by the next try.
+    // Ignore errors: the file may not exist, and the next attempt truncates any remains.
     yield* wait((done) => disk.remove(temporary, () => done()));
     yield* wait((done) => guard.whenRoom(done));
   }
 }
 
-/** @returns false when there was no room. */
+/** Makes one attempt to store the file. Returns false if the disk is full. */
 function* fits(
   disk: Disk,
   guard: DiskGuard,

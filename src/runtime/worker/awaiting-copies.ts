@@ -1,8 +1,7 @@
 /**
- * Holds back results until enough nodes have their files (PROTOCOL §6). Which node is asked for a
- * copy follows from the run and the module; when it has no room or does not answer, the next one is
- * asked. When no node is left that could keep a copy, the result says so and counts with the copies
- * that there are.
+ * Holds back results until their files are replicated. The target of a copy depends on the run and
+ * the module; if it is full or unresponsive, the next node is tried. If no candidate is left, the
+ * result reports that and is accepted with the copies that exist. See docs/internals/claims.md.
  */
 import { blobsOfOutcome } from '../../core/cell/spec/files.ts';
 import { HOLDERS_MAX, UNABLE_MAX } from '../../core/cell/spec/limits.ts';
@@ -16,15 +15,15 @@ import { rankedNodes } from '../blobs/ranked-nodes.ts';
 interface Waiting {
   readonly item: ResultItem;
   /**
-   * How many nodes must have the files before the result is sent. The leader may then ask for one
-   * more.
+   * The number of nodes that must have the files before the result is sent. The leader may then
+   * request one more.
    */
   wanted: number;
   readonly holders: Set<NodeId>;
   readonly unable: Set<NodeId>;
-  /** Nodes that did not answer. They are asked again before the result goes without them. */
+  /** Nodes that did not respond. They are retried before the result is sent without them. */
   readonly silent: Set<NodeId>;
-  /** Further nodes that the leader named. */
+  /** Additional candidates named by the leader. */
   nodes: readonly NodeId[];
   readonly since: number;
   sent: boolean;
@@ -33,11 +32,11 @@ interface Waiting {
 
 export interface AwaitingCopiesHooks {
   readonly requests: Pick<CopyRequests, 'ask'>;
-  /** Other nodes that seem to belong to the same cell. */
+  /** Returns the other nodes that appear to be in the same cell. */
   others(): readonly NodeId[];
-  /** Called with a result that has enough copies, as far as this node knows. */
+  /** Called with a result that has enough copies, as far as this node can determine. */
   send(item: ResultItem): void;
-  /** Called when results have waited for copies for longer than a moment. */
+  /** Called when a result has been waiting for copies for COPY_TOLD_MS. */
   waits(): void;
 }
 
@@ -64,19 +63,22 @@ export class AwaitingCopies {
     return Array.from(this.#waiting.values(), ({ item }) => item);
   }
 
-  /** Claims whose results have not been sent yet. */
+  /** Returns the claims whose results have not been sent yet. */
   claims(): RunningClaim[] {
     return [...this.#waiting.values()].flatMap(({ item: { run, module, fence }, sent }) =>
       sent ? [] : [{ run, module, fence }],
     );
   }
 
-  /** Fences of all results here, also of those that were sent: the leader may send them back. */
+  /**
+   * Returns the fences of all held results, including those already sent, since the leader may ask
+   * for more copies.
+   */
   fences(): Fence[] {
     return [...this.#waiting.keys()];
   }
 
-  /** @param copies how many nodes must have the files, this one included. */
+  /** @param copies The number of nodes that must have the files, including this one. */
   add(item: ResultItem, copies: number): void {
     const waiting: Waiting = {
       item,
@@ -103,21 +105,21 @@ export class AwaitingCopies {
     });
   }
 
-  /** The leader wants one more copy of the files. @param nodes that could keep it. */
+  /**
+   * Handles the leader's request for one more copy.
+   * @param nodes The nodes that could store it.
+   */
   again(fence: Fence, nodes: readonly NodeId[]): void {
     const waiting = this.#waiting.get(fence);
     if (waiting === undefined) return;
     Object.assign(waiting, { sent: false, nodes, wanted: waiting.holders.size + 1 });
-    // A session may have to be opened first, here or there, so the leader is not asked again at
-    // once.
+    // If there is no candidate, wait before resending, because one of the nodes may first need to
+    // open a session.
     if (this.#next(waiting) !== undefined) return this.#step(waiting);
     this.#context.after(COMMIT_AGAIN_MS, () => this.#lives(waiting) && this.#step(waiting));
   }
 
-  /**
-   * Forgets a result that was recorded or refused, or that nobody wants.
-   * @returns whether it was here.
-   */
+  /** Drops a result that was recorded, rejected or cancelled. Returns whether it was being held. */
   drop(fence: Fence): boolean {
     const waiting = this.#waiting.get(fence);
     waiting?.giveUp?.();
@@ -142,7 +144,8 @@ export class AwaitingCopies {
   }
 
   #step(waiting: Waiting): void {
-    // A result names at most this many nodes that could not keep a copy, and they are proof enough.
+    // A result lists at most UNABLE_MAX nodes that could not store a copy, and the leader accepts
+    // that many as proof.
     if (waiting.holders.size >= waiting.wanted || waiting.unable.size >= UNABLE_MAX)
       return this.#send(waiting);
     const node = this.#next(waiting);
@@ -165,7 +168,7 @@ export class AwaitingCopies {
     });
   }
 
-  /** Checks the files on this disk, since another node could not get them here. */
+  /** Verifies the local files, because another node failed to fetch them from here. */
   #checkOwn(waiting: Waiting): void {
     const { item } = waiting;
     waiting.giveUp = this.#hooks.requests.ask({
@@ -192,9 +195,9 @@ export class AwaitingCopies {
   }
 
   /**
-   * Goes on when there is nobody left to ask. Nodes that did not answer are asked again for a
-   * while, then they count as unable. Meanwhile the result is sent once, and the leader answers
-   * which nodes it wants copies on: those that are gone have lost their session by then.
+   * Handles running out of candidates. Unresponsive nodes are retried for a while and then counted
+   * as unable. In the meantime the result is sent anyway, and the leader's reply names the nodes to
+   * use, excluding those whose sessions have ended.
    */
   #nobody(waiting: Waiting): void {
     const { silent } = waiting;
@@ -229,8 +232,8 @@ export class AwaitingCopies {
 }
 
 /**
- * The nodes that the result names: this one, and those that got their copy last, since some of the
- * others may have gone.
+ * Returns the holders to report: this node and the most recent recipients, since earlier ones may
+ * be gone.
  */
 function namedOf({ holders }: Waiting): NodeId[] {
   const [own, ...others] = holders;

@@ -1,6 +1,6 @@
 /**
- * Brings results from the end of an execution to the leader. Results whose files need copies wait
- * for those first. It also repeats the last checkpoint of each running module.
+ * Delivers results to the leader, first waiting for replication if their files need it. It also
+ * resends the latest checkpoint of each running module.
  */
 import type { ResultItem, RunningClaim } from '../../core/cell/spec/types.ts';
 import type { Fence } from '../../core/lib/ids.ts';
@@ -22,8 +22,8 @@ export class Deliveries {
   readonly #awaitingCopies: AwaitingCopies;
   readonly #hooks: DeliveriesHooks;
   /**
-   * The newest checkpoint of each execution. It is kept here because a leader may go before it has
-   * recorded it, and the module may leave no other one for hours.
+   * The latest checkpoint of each execution. It is kept for resending, because a leader may fail
+   * before recording it and the module may not produce another for hours.
    */
   readonly #checkpoints = new Map<Fence, Message<'checkpoint'>>();
 
@@ -54,18 +54,19 @@ export class Deliveries {
     return [...this.#outbox.claims(), ...this.#awaitingCopies.claims()];
   }
 
-  /** Results that the log does not know yet. */
+  /** Returns the results that are not recorded in the log yet. */
   items(): ResultItem[] {
     return [...this.#outbox.items(), ...this.#awaitingCopies.items()];
   }
 
-  /** Fences of results whose files need copies. */
+  /** Returns the fences of results whose files need copies. */
   awaitingCopies(): Fence[] {
     return this.#awaitingCopies.fences();
   }
 
   /**
-   * @param copies how many nodes must have its files for the result to count; 0 when it left none.
+   * @param copies The number of nodes that must have the files before the result is accepted; 0 if
+   * it has no files.
    */
   add(item: ResultItem, copies: number): void {
     if (item.outcome.ok && copies > 0) this.#awaitingCopies.add(item, copies);
@@ -77,7 +78,7 @@ export class Deliveries {
     this.#hooks.send(message);
   }
 
-  /** The execution is over, and its checkpoint need not be repeated. */
+  /** Stops resending the checkpoint of an execution that has ended. */
   ended(fence: Fence): void {
     this.#checkpoints.delete(fence);
   }
@@ -94,8 +95,8 @@ export class Deliveries {
   }
 
   /**
-   * Forgets a result that the leader does not want any more.
-   * @returns whether it was sent already, so that an answer to it will come.
+   * Drops a result that the leader no longer wants.
+   * @returns Whether it was already sent, in which case a reply will follow.
    */
   stop(fence: Fence): boolean {
     if (this.#outbox.has(fence)) return true;

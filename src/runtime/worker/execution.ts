@@ -1,4 +1,4 @@
-/** Makes what the executor is told from a claim as the leader sends it. */
+/** Converts a claim from the leader into the `Execution` that the executor runs. */
 import { jsonText } from '../../core/lib/json-text.ts';
 import { own as entryOf } from '../../core/lib/own.ts';
 import { requiresOfItems } from '../../core/cell/spec/foreach-spec.ts';
@@ -68,8 +68,8 @@ function valueOf(source: ItemSource): Noted {
 }
 
 /**
- * Sorts the keys of all objects. The wire does that, but a leader hands claims to its own node
- * without it, and an item has to be the same text on every node.
+ * Sorts the keys of all objects. The wire encoding does this, but the leader's own claims bypass
+ * it, and an item must serialize identically on every node.
  */
 function inOrder(value: Json): Json {
   return typeof value === 'object' && value !== null
@@ -92,8 +92,8 @@ export function filesOfClaim(claim: AssignItem, { modules }: RunSpec): Given {
 }
 
 /**
- * Position of the module whose specification is followed: for an item that of the module with
- * `foreach`.
+ * Returns the index of the module whose specification applies. For an item, that is its `foreach`
+ * module.
  */
 export function templateOf({ module, item }: AssignItem): number {
   return item?.template ?? module;

@@ -1,6 +1,6 @@
 /**
- * What this node executes, and what it was given and cannot begin yet. `Worker` talks with the leader; this class decides
- * what to take, start, stop and hand back.
+ * Tracks this node's running executions and the claims that cannot start yet. `Worker` communicates
+ * with the leader; this class decides what to accept, start, stop and requeue.
  */
 import { copiesWanted } from '../../core/cell/state/copies.ts';
 import { GRACE_MS } from '../../core/cell/spec/limits.ts';
@@ -21,35 +21,38 @@ import { Rest, type RestReason } from './rest.ts';
 import { SpecCache } from './spec-cache.ts';
 
 /**
- * What kept a node from executing modules is shown to users for at least this long, even if it is
- * over in a moment.
+ * The minimum time for which a condition that prevented executions is shown, even if it ends
+ * sooner.
  */
 const TROUBLE_SHOWN_MS_MIN = 30_000;
 
 interface Running {
-  /** As the present cell calls it. */
+  /** The claim, with the run and module numbers of the current cell. */
   item: AssignItem;
   readonly cpu: number;
   readonly exclusive: boolean;
-  /** From SIGTERM to SIGKILL. */
+  /** The time between SIGTERM and SIGKILL. */
   readonly graceMs: number;
-  /** Since when it is told to stop, monotonic ms. */
+  /** When the execution was asked to stop, in monotonic ms. */
   stoppedAt: number;
-  /** How many nodes must have its files for the result to count; 0 when it leaves none. */
+  /**
+   * The number of nodes that must have the files before the result is accepted; 0 if the module has
+   * no file outputs.
+   */
   readonly copies: number;
 }
 
 /**
- * What has not ended so long after it was told to stop is still on this node, although the leader counts its room as free: less
- * is offered meanwhile.
+ * An execution still running this long after a stop request reduces the slots offered, because the
+ * leader already counts its slots as free.
  */
 const STOPS_LONG_MS = 1_000;
 
 export interface ExecutionsHooks {
   readonly inputs: Pick<InputGate, 'start' | 'cancel'>;
-  /** Specification of a run if this node holds the log. */
+  /** Returns a run's specification from the local replica, if there is one. */
   specOf(run: RunNumber): { readonly runId: RunId; readonly spec: RunSpec } | undefined;
-  /** Whether the disk has room for what modules write. */
+  /** Whether the disk has enough free space to run modules. */
   hasRoom(): boolean;
 }
 
@@ -59,11 +62,14 @@ export interface ExecutionsInit {
   readonly results: Deliveries;
   readonly word: LeaderWord;
   readonly sessionId: () => SessionId;
-  /** Tells the leader that claims are handed back, or that the specification of their runs is missing here. */
+  /**
+   * Asks the leader to requeue these claims or, with `needSpec`, to send their runs'
+   * specifications.
+   */
   readonly decline: (claims: RunningClaim[], needSpec: boolean) => void;
-  /** The present session is worth nothing any more, and the next keepalive asks for a new one. */
+  /** Abandons the current session, so that the next keepalive opens a new one. */
   readonly voidSession: () => void;
-  /** The leader should hear soon how much this node offers. */
+  /** Called when the number of offered slots has changed and should be reported soon. */
   readonly changed: () => void;
 }
 
@@ -72,25 +78,25 @@ export class Executions {
   readonly #specs: SpecCache;
   readonly #running = new Map<Fence, Running>();
   /**
-   * Executions for the cell that this node was in before. They are kept apart, since the same fence may name another
-   * execution here.
+   * Executions from this node's previous cell. They are kept separately, because the current cell
+   * may use the same fences.
    */
   readonly #foreign = new Map<Fence, Running>();
   readonly #luggage = new Luggage<Running>();
   readonly #done = new FenceMemory();
-  /** Claims that were handed back. The leader may not have heard it and send them again. */
+  /** Claims that this node has declined. The leader may miss the message and send them again. */
   readonly #declined = new FenceMemory();
-  /** Claims of runs whose specification is not here yet. */
+  /** Claims whose run specification has not arrived yet. */
   readonly #waitingForSpec = new Map<Fence, AssignItem>();
   #cpuUsed = 0;
   readonly #rest = new Rest();
   /**
-   * How many supervisors were lost. Each loss gives this node another `bootId`, as if it had been
-   * started anew.
+   * The number of supervisors lost. Each loss changes the session's `bootId`, as if the node had
+   * restarted.
    */
   supervisorsLost = 0;
   #supervisorLostNow = false;
-  /** Whether the node stops, and takes no more work. */
+  /** Whether the node is shutting down and accepts no more work. */
   stopping = false;
 
   constructor(init: ExecutionsInit) {
@@ -106,7 +112,7 @@ export class Executions {
     return this.#running.size === 0 && this.#init.results.empty && this.#waitingForSpec.size === 0;
   }
 
-  /** How many slots this node offers now. */
+  /** Returns the number of slots that this node currently offers. */
   slotsOffered(now: number): number {
     const closed = this.stopping || !this.#init.hooks.hasRoom();
     if (closed) return 0;
@@ -120,12 +126,12 @@ export class Executions {
     return cpu;
   }
 
-  /** The longest time that anything here may take to end. */
+  /** The longest grace period of any running execution, and at least the default. */
   get graceMs(): number {
     return Math.max(GRACE_MS, ...Array.from(this.#running.values(), ({ graceMs }) => graceMs));
   }
 
-  /** All claims that this node has: executed, waiting, or with a result that is not recorded yet. */
+  /** Returns all of this node's claims: running, waiting to start, or with an unrecorded result. */
   claims(): RunningClaim[] {
     return [
       ...[...this.#running.values()].map(({ item }) => claimOf(item)),
@@ -134,7 +140,7 @@ export class Executions {
     ];
   }
 
-  /** Asks the leader for specifications that are missing and not on their way. */
+  /** Requests the specifications that are missing and not already being decoded. */
   askForSpecs(): void {
     const unknown = [...this.#waitingForSpec.values()].filter(
       (item) => !this.#specs.expects(item.run),
@@ -152,27 +158,29 @@ export class Executions {
     if (this.#specs.add(run, runId, offset, total, bytes)) this.#startWaiting(run);
   }
 
-  /** The result under this fence is recorded, or refused for good. */
+  /** Notes that the result for this fence was recorded or permanently rejected. */
   recorded(fence: Fence): void {
     this.#done.add(fence);
   }
 
-  /** Drops claims that have not begun. */
+  /** Drops the claims that have not started. */
   forgetWaiting(): void {
     this.#waitingForSpec.clear();
   }
 
-  /** Results that no cell has recorded yet. */
+  /** Returns the results that no cell has recorded yet. */
   unrecorded(): ResultItem[] {
     return [...this.#init.results.items(), ...this.#luggage.results()];
   }
 
-  /** What this node has brought along from another cell, and nobody has placed yet. */
+  /**
+   * Returns the claims carried over from another cell that have not been mapped to this one yet.
+   */
   carried(): CarriedClaim[] {
     return this.#luggage.claims();
   }
 
-  /** Goes on with what has a place in the present cell, and ends the rest. */
+  /** Resumes the carried executions that the current cell has mapped, and cancels the rest. */
   unpack(placed: readonly PlacedClaim[]): void {
     const places = new Map(placed.map((place) => [place.fence, place]));
     for (const [fence, { runId, running, result }] of this.#luggage.unpack()) {
@@ -184,7 +192,7 @@ export class Executions {
         continue;
       }
       this.#luggage.note(place.run, runId, () => this.claims());
-      // The leader asks for more copies where one is too few.
+      // Start with one copy. The leader requests more if they are needed.
       if (result !== undefined)
         this.#init.results.add({ ...result, ...place }, result.outcome.files === undefined ? 0 : 1);
       if (running === undefined) continue;
@@ -195,7 +203,10 @@ export class Executions {
     }
   }
 
-  /** This node belongs to its cell no more. What it is at goes on, for the next one. */
+  /**
+   * Leaves the current cell. Running executions and unrecorded results are carried over to the next
+   * one.
+   */
   leaveCell(): void {
     for (const result of this.#init.results.items()) this.#luggage.pack(result, { result });
     for (const [fence, running] of this.#running) {
@@ -212,7 +223,7 @@ export class Executions {
     this.#specs.clear();
   }
 
-  /** Hands back the execution that has most on the disk, since there is no room for the log. */
+  /** Requeues the execution that uses the most disk space, to make space for the Raft log. */
   endLargest(): void {
     this.#init.context.ports.executor.largest((fence) => {
       if (fence !== undefined && this.#running.has(fence))
@@ -221,8 +232,8 @@ export class Executions {
   }
 
   /**
-   * Takes no more work.
-   * @param now also hands back what runs.
+   * Stops accepting work.
+   * @param now Whether to requeue the running executions too.
    */
   drain(now: boolean): void {
     this.stopping = true;
@@ -235,20 +246,23 @@ export class Executions {
         this.#init.hooks.inputs.cancel(fence, 'grace', 'NODE_STOPPING');
   }
 
-  /** Gives what was handed back no more time. */
+  /** Kills the executions that are being requeued, without waiting for their grace period. */
   kill(): void {
     for (const fence of this.#running.keys())
       this.#init.hooks.inputs.cancel(fence, 'now', 'NODE_STOPPING');
   }
 
-  /** Kills exclusive modules, since others may be executing them. */
+  /** Kills exclusive modules, because other nodes may be running them. */
   fence(): void {
     for (const [fence, { exclusive }] of [...this.#running, ...this.#foreign]) {
       if (exclusive) this.#init.hooks.inputs.cancel(fence, 'now', 'MODULE_FENCED');
     }
   }
 
-  /** Takes a claim, unless it is known already, and begins with it as soon as the specification of its run is here. */
+  /**
+   * Accepts a claim unless it is a duplicate, and starts it once its run's specification is
+   * available.
+   */
   assigned(item: AssignItem): void {
     const { fence } = item;
     if (
@@ -334,8 +348,8 @@ export class Executions {
     if (stopsLong(running, this.#init.context.now())) this.#init.changed();
     if (outcome.error?.code === 'SUPERVISOR_LOST') {
       if (!this.stopping) return this.#lost(fence, outcome.error.message);
-      // A node that stops opens no new session, which would tell of the lost supervisor. So it
-      // hands the module back instead.
+      // A stopping node opens no new session, which is how a lost supervisor is reported. Requeue
+      // the module instead.
       outcome = { ...outcome, error: { ...outcome.error, code: 'NODE_STOPPING' } };
     }
     const code = outcome.error?.code;
@@ -345,8 +359,8 @@ export class Executions {
       outcome.tail === '' &&
       outcome.log === undefined
     ) {
-      // The module did not fail, so another node executes it. If it has printed something, a result
-      // carries its log, and counts for nothing else.
+      // The module itself did not fail, so requeue it. If it produced output, a result is sent
+      // instead, only to carry the log.
       this.#decline([claimOf(item)], false);
       return;
     }
@@ -359,11 +373,11 @@ export class Executions {
     const piece = this.#luggage.get(item.fence);
     if (piece?.running !== running) return;
     piece.running = undefined;
-    // That is a loss of the node, which the module is not to answer for.
+    // A lost supervisor is a node failure and must not count against the module.
     if (outcome.error?.code !== 'SUPERVISOR_LOST') piece.result = resultOf(item, outcome);
   }
 
-  /** Offers fewer slots for a while, and reports why. */
+  /** Offers fewer slots for a while, and reports the reason as a node condition. */
   #takeRest(reason: RestReason, why: string): void {
     const restMs = this.#rest.begin(reason, this.#init.context.now(), this.#cpuUsed);
     this.#init.context.troubles.report(reason, why, Math.max(restMs, TROUBLE_SHOWN_MS_MIN));
@@ -371,17 +385,17 @@ export class Executions {
   }
 
   /**
-   * Treats an execution that ended with its supervisor as if this node had been started anew. The
-   * next session has another `bootId`, so the cell counts the loss of a node and not an attempt.
-   * Executions that go on are listed in that session and kept.
+   * Treats the loss of an execution's supervisor like a node restart. The next session has a
+   * different `bootId`, so the cell counts a node loss instead of a failed attempt. Surviving
+   * executions are listed in that session and kept.
    */
   #lost(fence: Fence, why: string): void {
-    // A leader that has not heard of the loss may send the claim again.
+    // The leader may resend the claim before it learns of the loss.
     this.#declined.add(fence);
     this.#init.voidSession();
     if (this.#supervisorLostNow) return;
     this.#supervisorLostNow = true;
-    // All executions of that supervisor end in this turn, and count as one loss.
+    // All of that supervisor's executions end in this turn, and count as one loss.
     this.#init.context.defer(() => {
       this.#supervisorLostNow = false;
       this.supervisorsLost += 1;
@@ -390,8 +404,8 @@ export class Executions {
   }
 
   /**
-   * Stops executions and answers for each one: with its result, or by saying that nothing runs.
-   * Without an answer the limits that the claim holds would stay taken.
+   * Stops executions and acknowledges each one, with its result or by declining the claim. Without
+   * an acknowledgement, the claim's limits would stay held.
    */
   stopAll(fences: readonly Fence[], timeout: boolean): void {
     const idle: RunningClaim[] = [];
@@ -407,7 +421,7 @@ export class Executions {
       } else if (!this.#init.results.stop(fence)) {
         const item = this.#waitingForSpec.get(fence);
         this.#waitingForSpec.delete(fence);
-        // Of a claim that never arrived only the fence is known, which is enough.
+        // For a claim that never arrived, only the fence is known, which is enough.
         idle.push(item === undefined ? { run: 0, module: 0, fence } : claimOf(item));
       }
     }
@@ -415,8 +429,8 @@ export class Executions {
   }
 
   #decline(claims: RunningClaim[], needSpec: boolean): void {
-    // They count as handed back even when nobody can be told now. The next leader will send them
-    // again, and a fence is never executed twice.
+    // Remember the claims even if there is no leader to notify. The next leader will resend them,
+    // and a fence must never run twice.
     if (!needSpec) for (const claim of claims) this.#declined.add(claim.fence);
     this.#init.decline(claims, needSpec);
   }

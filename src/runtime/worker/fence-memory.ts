@@ -1,6 +1,9 @@
 import type { Fence } from '../../core/lib/ids.ts';
 
-/** Fences remembered after their end, so that a doubled Assign never executes twice; the oldest are forgotten first. */
+/**
+ * The number of finished fences remembered, so that a duplicate assignment never runs twice. The
+ * oldest are dropped first.
+ */
 const FENCES_REMEMBERED_MAX = 20_000;
 
 export class FenceMemory {

@@ -1,4 +1,4 @@
-/** Which files a claim names, and how they become the inputs of its execution. */
+/** Determines which files a claim refers to, and turns them into the execution's inputs. */
 import { blobsOf, filesOf, withoutLinked } from '../../core/cell/spec/files.ts';
 import type {
   BlobFile,
@@ -14,34 +14,37 @@ import { bundleHashOf } from '../../records/actions.ts';
 
 export const NOTHING: FileTree = { files: [], folders: [] };
 
-/** Files of a claim. */
+/** The files that a claim refers to. */
 export interface Given {
-  /** Files of each input of the module, in the order of its inputs. */
+  /** The files of each of the module's inputs, in input order. */
   readonly inputs: ReadonlyArray<readonly FilesRef[]>;
-  /** Nodes that should have the files of each input. They are only asked first. */
+  /**
+   * The nodes expected to have each input's files. They are only a hint for which nodes to query
+   * first.
+   */
   readonly inputHolders: ReadonlyArray<readonly NodeId[]>;
   readonly item: AssignItem['item'];
   /**
-   * Positions of needed modules that have a `foreach`. An input from one of them holds what all its
-   * items left.
+   * The indexes of the dependencies that have a `foreach`. An input from one of them contains the
+   * outputs of all its items.
    */
   readonly gathered: ReadonlySet<number>;
-  /** Outputs for which a digest of each file is to be reported. */
+  /** The outputs for which a digest of each file must be reported. */
   readonly listed: readonly string[];
-  /** The checkpoint of an earlier execution, null when there is none. */
+  /** The checkpoint of an earlier execution; null if there is none. */
   readonly checkpoint: FilesRef | null;
 }
 
 /**
- * @returns all files that the claim names: its inputs in their order, then the list that its item
- * is in.
+ * Returns all files that the claim refers to: its inputs in order, then the list that contains its
+ * item.
  */
 export function refsOf({ inputs, item }: Given): readonly FilesRef[] {
   return [...inputs.flat(), ...(item?.source.type === 'file' ? [item.source.files] : [])];
 }
 
 /**
- * @returns the blob with the code of its function; undefined when the code is in the specification,
+ * Returns the blob with the function's code; undefined if the code is inline in the specification
  * or there is none.
  */
 export function codeBlobOf({ spec: { action }, bundle }: Execution): FilesRef | undefined {
@@ -50,12 +53,12 @@ export function codeBlobOf({ spec: { action }, bundle }: Execution): FilesRef | 
   return typeof code === 'string' ? undefined : code;
 }
 
-/** @returns the blobs that have to be read to know which files there are. */
+/** Returns the blobs that must be read to list the files. */
 export function namesOf(files: FilesRef): Cid[] {
   return Array.from(blobsOf(files), ({ cid }) => cid);
 }
 
-/** @param lists the files of each input, in the order of the inputs. */
+/** @param lists The files of each input, in input order. */
 export function inputsFrom(
   spec: ModuleSpec,
   given: Given,
@@ -80,7 +83,10 @@ export function inputsFrom(
   });
 }
 
-/** What the items of a `foreach` left, or several modules, in folders whose names keep their order: `07/out.mkv`. */
+/**
+ * Combines the outputs of several items or modules in numbered directories that sort in order, such
+ * as `07/out.mkv`.
+ */
 function numbered(lists: readonly FileTree[]): FileTree {
   const width = String(Math.max(0, lists.length - 1)).length;
   const below = <T extends BlobFile | BlobFolder>(entry: T, item: number): T => {

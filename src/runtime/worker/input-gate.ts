@@ -1,7 +1,7 @@
 /**
- * Starts modules once their input files, and the code of their function if that is a blob, are on
- * this node. They hold their slots from the claim on, since fetching is a part of the execution: it
- * counts against the timeout, and a cancel ends it.
+ * Starts modules once their input files, and their function's code if it is a blob, are on this
+ * node. Fetching is part of the execution: it holds the module's slots, counts toward its timeout
+ * and is ended by a cancel.
  */
 import { filesOf } from '../../core/cell/spec/files.ts';
 import { isExclusive } from '../../core/cell/spec/policy.ts';
@@ -24,28 +24,28 @@ import { namingItem } from './named-item.ts';
 
 export interface Told {
   /**
-   * Whether the execution may still begin. This is asked when all files are here, since its time
-   * may have passed meanwhile.
+   * Whether the execution may still start. It is checked after fetching, because the lease may have
+   * expired meanwhile.
    */
   readonly mayBegin: () => boolean;
-  /** Gets the outcome, whether the executor gave it or fetching failed. */
+  /** Receives the outcome, either from the executor or from a failed fetch. */
   readonly done: (outcome: Outcome) => void;
   readonly kept: (checkpoint: FilesRef) => void;
 }
 
-/** What begins so soon began at once: most modules do, and nothing is said of it. */
+/** Start delays shorter than this are not reported. Most modules start immediately. */
 const AT_ONCE_MS = 10;
 
 /** Why a file could not be fetched. */
 interface Failure {
   readonly error: Error;
-  /** Undefined when it is not known which blob is missing. */
+  /** The missing blob, if it is known. */
   readonly cid?: Cid | undefined;
 }
 
 interface Gathering {
   readonly execution: Execution;
-  /** The blob with the code of its function. */
+  /** The blob with the function's code. */
   readonly code: FilesRef | undefined;
   readonly given: Given;
   readonly refs: readonly FilesRef[];
@@ -53,7 +53,7 @@ interface Gathering {
   readonly told: Told;
   readonly startedWall: number;
   readonly startedAt: number;
-  /** Takes back the wish for what is being fetched. */
+  /** Cancels the current fetch. */
   giveUp: () => void;
   timeout: Timer | undefined;
 }
@@ -70,7 +70,7 @@ export class InputGate {
     this.#caches = caches;
   }
 
-  /** Starts an execution as the executor does, once all that it needs is here. */
+  /** Starts an execution on the executor once all its files are available locally. */
   start(execution: Execution, given: Given, { mayBegin, done, kept }: Told): void {
     const { listed, checkpoint } = given;
     const told: Told = {
@@ -114,7 +114,7 @@ export class InputGate {
     run(this.#gather(gathering), { wanted: () => this.#lives(gathering) });
   }
 
-  /** Fences of executions that wait for their inputs. */
+  /** Returns the fences of the executions that are waiting for their inputs. */
   fetching(): Fence[] {
     return [...this.#gathering.keys()];
   }
@@ -131,8 +131,8 @@ export class InputGate {
   }
 
   /**
-   * Ends exclusive modules that wait for their inputs. The leader's word had run out before it came
-   * again, so others may execute them already.
+   * Fails the exclusive modules that are waiting for their inputs. The lease expired before it was
+   * renewed, so other nodes may already be running them.
    */
   fenced(): void {
     for (const gathering of this.#gathering.values())
@@ -145,8 +145,8 @@ export class InputGate {
   }
 
   /**
-   * Fetches what an execution needs, and then starts it. Each step ends where it waits if the
-   * execution has ended.
+   * Fetches an execution's files and then starts it. The flow is abandoned if the execution ends
+   * first.
    */
   *#gather(gathering: Gathering): Flow {
     const { execution, code, given, refs, told } = gathering;
@@ -166,7 +166,7 @@ export class InputGate {
       lists.push(list);
     }
     const { item } = given;
-    // `refsOf` put the list with the item's file last.
+    // `refsOf` puts the list that contains the item's file last.
     const listed = item?.source.type === 'file' ? lists.pop()!.files[item.source.position] : null;
     const file = listed && unlinked(listed);
     if (file === undefined) {
@@ -200,7 +200,7 @@ export class InputGate {
     );
   }
 
-  /** @returns an error when the key of a cache cannot be evaluated. */
+  /** Fetches the execution's caches. Returns an error if a cache key cannot be evaluated. */
   *#takeCaches(gathering: Gathering, execution: Execution): Flow<TakenCaches | Error> {
     const { runId, spec } = execution;
     const fetch = function* (this: InputGate, cid: Cid, holders: readonly NodeId[]): Flow<boolean> {
@@ -217,9 +217,7 @@ export class InputGate {
     }
   }
 
-  /**
-   * @returns why the first blob that cannot be had is missing. The other fetches are given up then.
-   */
+  /** Fetches blobs. Returns the first failure, which cancels the other fetches. */
   *#fetch(
     gathering: Gathering,
     cids: readonly Cid[],
@@ -233,7 +231,7 @@ export class InputGate {
       gathering.giveUp = fetchAll(
         this.#blobs,
         cids,
-        // A power cut ends the module as well, so its inputs need not survive one.
+        // A power failure also ends the module, so its inputs need not be synced.
         { durable: false, holders },
         (error, cid) => done(error && { error, cid }),
       );
@@ -248,7 +246,7 @@ export class InputGate {
     return attempt((done) => readFiles(this.#context, this.#blobs, ref, done));
   }
 
-  /** Fetches the checkpoint from which the execution goes on. Without it the module begins anew. */
+  /** Fetches the checkpoint to resume from. If that fails, the module starts from the beginning. */
   *#fetchCheckpoint(gathering: Gathering): Flow<FileTree> {
     const { checkpoint } = gathering.given;
     if (checkpoint === null) return NOTHING;
@@ -271,21 +269,21 @@ export class InputGate {
     return NOTHING;
   }
 
-  /** @returns what is left of the module's timeout, ms; 0 = it has none. */
+  /** Returns the remainder of the module's timeout in milliseconds; 0 if it has no timeout. */
   #timeLeft({ execution, startedAt }: Gathering): number {
     const { timeoutMs } = execution.spec;
     const tookMs = this.#context.now() - startedAt;
     return timeoutMs === 0 ? 0 : Math.max(1, Math.ceil(timeoutMs - tookMs));
   }
 
-  /** @param filesMs for which its files were fetched. */
+  /** @param filesMs The time spent fetching the execution's files. */
   #execute(execution: Execution, { done, kept }: Told, filesMs: number): void {
     const { clock, executor } = this.#context.ports;
     const [wall, now] = [clock.wall(), clock.now()];
     executor.start(
       execution,
       (outcome) => {
-        // The wall clock may have been set meanwhile.
+        // Take the smaller value, because the wall clock may have been set in the meantime.
         const idleMs = Math.min(outcome.startedAt - wall, clock.now() - now);
         const named = namingItem(outcome, execution);
         done({ ...named, ...beginningOf(filesMs, filesMs + Math.max(0, idleMs)) });
@@ -328,8 +326,8 @@ export class InputGate {
       durationMs,
       ...beginningOf(durationMs, durationMs),
     };
-    // The item's name can only be told here if it is a value. The name of a file is in a list that
-    // may not have come.
+    // Only a value item can be named here. A file item's name is in a list that may not have been
+    // fetched.
     const isNamed = given.item?.source.type === 'value';
     gathering.told.done(isNamed ? namingItem(outcome, execution) : outcome);
   }
@@ -345,7 +343,9 @@ function beginningOf(filesMs: number, beganMs: number): Pick<Outcome, 'beginning
   return { beginning: { filesMs: Math.round(filesMs), beganMs: Math.round(beganMs) } };
 }
 
-/** Drops the link of a file that is given alone: what it points to is not there. */
+/**
+ * Drops the link of a file that is passed on its own, because the link's target is not included.
+ */
 function unlinked({ link: _link, ...file }: BlobFile): BlobFile {
   return file;
 }
@@ -355,8 +355,8 @@ function cidsOf(files: FileTree['files']): readonly Cid[] {
 }
 
 /**
- * The error that the module gets. What this node lacks is no fault of the module, since another
- * node may have it.
+ * Returns the error code for the module. A resource shortage on this node is not the module's
+ * fault, since another node may have capacity.
  */
 function codeOf(cause: Error): ErrorCode {
   if (!isSkeinError(cause)) return 'MODULE_INPUT';

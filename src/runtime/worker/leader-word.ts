@@ -1,7 +1,7 @@
 /**
- * Until when exclusive modules may live on this node: as long as the leader is known to keep this
- * session. That time counts from when the question was sent, since the answer proves nothing later,
- * and it ends before the leader would give the session's claims to others.
+ * The worker's lease for exclusive modules: they may run only while the leader is known to keep
+ * this session. The lease is measured from when the keepalive was sent, because the reply proves
+ * nothing about later times. It expires before the leader would reassign the session's claims.
  */
 import { mutant } from '../../core/lib/mutants.ts';
 import type { NodeContext } from '../context.ts';
@@ -11,16 +11,19 @@ export class LeaderWord {
   readonly #checkSuspended: () => void;
   #sentAt = -Infinity;
 
-  /** @param checkSuspended sees to it that `voidAll` is called if this process has slept and nobody has noticed yet. */
+  /**
+   * @param checkSuspended Causes `voidAll` to be called if the process was suspended and that has
+   * not been detected yet.
+   */
   constructor(context: NodeContext, checkSuspended: () => void) {
     this.#context = context;
     this.#checkSuspended = checkSuspended;
   }
 
   /**
-   * Prolongs the time.
-   * @param sentAt when the keepalive was sent that the leader has answered, monotonic ms.
-   * @returns whether the time had run out before.
+   * Renews the lease.
+   * @param sentAt When the acknowledged keepalive was sent, in monotonic ms.
+   * @returns Whether the lease had already expired.
    */
   given(sentAt: number): boolean {
     if (sentAt <= this.#sentAt) return false;
@@ -31,14 +34,14 @@ export class LeaderWord {
     return late;
   }
 
-  /** Ends the time at once, since this process has slept. */
+  /** Expires the lease immediately, because the process was suspended. */
   voidAll(): void {
     this.#sentAt = -Infinity;
   }
 
   /**
-   * Whether an exclusive module may begin: only while enough time is left to kill it before that
-   * ends.
+   * Whether an exclusive module may start, which requires enough time to kill it before the session
+   * could expire.
    */
   mayBegin(): boolean {
     this.#checkSuspended();

@@ -1,17 +1,18 @@
 /**
- * What a node was at when it left its cell for another one. That one has most likely taken the runs in, and work of hours is
- * not to begin again for it: so executions go on and results are kept, until the new cell has said what they are called there.
+ * Holds the executions and results that a node carries from one cell to another. The new cell has
+ * probably imported their runs, and hours of work should not be repeated, so they are kept until it
+ * has mapped them to its own run numbers.
  */
 import type { CarriedClaim } from '../../core/cell/rules/carried-claims.ts';
 import type { ResultItem, RunningClaim } from '../../core/cell/spec/types.ts';
 import type { Fence, RunId, RunNumber } from '../../core/lib/ids.ts';
 
-/** Ids of runs that are remembered before those are forgotten of which this node has no claim. */
+/** When this many run IDs are remembered, those without a claim on this node are dropped. */
 const RUN_IDS_MAX = 4096;
 
 export interface Piece<Running> {
   readonly runId: RunId;
-  /** While it is executed. */
+  /** Set while the execution is running. */
   running?: Running | undefined;
   result?: ResultItem | undefined;
 }
@@ -20,7 +21,10 @@ export class Luggage<Running> {
   readonly #runIds = new Map<RunNumber, RunId>();
   #pieces = new Map<Fence, Piece<Running>>();
 
-  /** A module of this run begins. @param claims all that this node has. */
+  /**
+   * Remembers a run's ID when one of its modules starts.
+   * @param claims Returns all of this node's claims.
+   */
   note(run: RunNumber, runId: RunId, claims: () => readonly RunningClaim[]): void {
     if (this.#runIds.size >= RUN_IDS_MAX) {
       const live = new Set(claims().map((claim) => claim.run));
@@ -29,7 +33,7 @@ export class Luggage<Running> {
     this.#runIds.set(run, runId);
   }
 
-  /** @param run its number in the cell that is left. */
+  /** Adds an execution or result. The claim's `run` is its number in the cell being left. */
   pack({ run, fence }: RunningClaim, what: Omit<Piece<Running>, 'runId'>): void {
     const runId = this.#runIds.get(run);
     if (runId !== undefined) this.#pieces.set(fence, { runId, ...what });
@@ -43,7 +47,7 @@ export class Luggage<Running> {
     return Array.from(this.#pieces, ([fence, { runId }]) => ({ runId, fence }));
   }
 
-  /** Everything, which is not here any more then. */
+  /** Removes and returns everything that is carried. */
   unpack(): ReadonlyMap<Fence, Piece<Running>> {
     const pieces = this.#pieces;
     this.#pieces = new Map();

@@ -1,6 +1,6 @@
 /**
- * Puts the name of an item in front of its error: its number alone tells nobody which file or value
- * failed.
+ * Prefixes a `foreach` item's error with its name, because the index alone does not show which file
+ * or value failed.
  */
 import { clip } from '../../core/cell/state/mutate.ts';
 import { fieldsOfItems } from '../../core/cell/spec/foreach-spec.ts';
@@ -8,10 +8,12 @@ import { valueName } from '../../core/cell/state/item-names.ts';
 import type { Outcome } from '../../core/cell/spec/types.ts';
 import type { Execution, ExecutionItem } from '../../ports/executor.ts';
 
-/** Most characters of an item that are shown: it may be a long text or a whole object. */
+/**
+ * The maximum length of an item's name in an error. An item can be a long text or a whole object.
+ */
 const ITEM_LENGTH_MAX = 200;
 
-/** Errors that are about the node and not about the item. */
+/** Error codes that concern the node rather than the item. */
 const ofNodes: ReadonlySet<string> = new Set([
   'MODULE_FENCED',
   'NODE_EXHAUSTED',
@@ -19,7 +21,7 @@ const ofNodes: ReadonlySet<string> = new Set([
   'SUPERVISOR_LOST',
 ]);
 
-/** Gives the outcome with the item named, such as `harbour.jpg: exit code 1`. */
+/** Returns the outcome with the item's name in its error, such as `harbour.jpg: exit code 1`. */
 export function namingItem(
   outcome: Outcome,
   { item, spec }: Pick<Execution, 'item' | 'spec'>,

@@ -1,12 +1,11 @@
 /**
- * Makes a node take fewer modules after a trouble. For a while it takes no more than it executes at
- * that moment: a node on which modules fail at once would draw those of the whole cluster
- * otherwise. If the trouble comes back soon, the next rest is twice as long.
+ * Backs a node off after a local failure. For a while it runs no more modules than it is running at
+ * that moment; otherwise a node on which modules fail instantly would attract the whole cluster's
+ * work. If the failure recurs soon, the next back-off is twice as long.
  */
 
 /**
- * Length of the first rest, by trouble: a module found something lacking, or the supervisor was
- * lost.
+ * The initial back-off for each reason: a module ran out of resources, or the supervisor was lost.
  */
 const FIRST_MS = { exhausted: 10_000, 'supervisor-lost': 1_000 } as const;
 const REST_MS_MAX = 5 * 60_000;
@@ -19,9 +18,9 @@ export class Rest {
   #slots = 0;
 
   /**
-   * Begins a rest.
-   * @param slotsUsed slots of the modules that go on.
-   * @returns how long it lasts from now, ms.
+   * Starts a back-off.
+   * @param slotsUsed The slots of the modules that are still running.
+   * @returns The remaining back-off time in milliseconds.
    */
   begin(reason: RestReason, now: number, slotsUsed: number): number {
     const used = Math.floor(slotsUsed);
@@ -39,7 +38,7 @@ export class Rest {
     return this.#lengthMs;
   }
 
-  /** How many of `slots` the node offers now. */
+  /** Returns how many of `slots` the node currently offers. */
   slotsOf(slots: number, now: number): number {
     return now < this.#until ? Math.min(this.#slots, slots) : slots;
   }

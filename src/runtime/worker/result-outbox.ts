@@ -1,7 +1,6 @@
 /**
- * Results that are on their way into the log. Each is sent until a leader answers what became of
- * it: recorded, recorded before, refused by its fence, or sent back for want of copies. Results of
- * one turn leave in one message.
+ * Sends results to the leader. Each is resent until a leader replies that it was recorded, is a
+ * duplicate, has a stale fence or needs more copies. Results from the same turn share a message.
  */
 import type { Fence } from '../../core/lib/ids.ts';
 import type { ResultItem, ResultVerdict, RunningClaim } from '../../core/cell/spec/types.ts';
@@ -9,10 +8,13 @@ import type { NodeContext } from '../context.ts';
 import { sizeOf } from '../leader/result-intake.ts';
 import type { Routine } from '../routine.ts';
 
-/** Items in one message, and a bound on their text: the leader puts a whole message into one log entry. */
+/**
+ * The limits on the number and size of the results in one message. The leader puts a whole message
+ * in one log entry.
+ */
 const ITEMS_PER_MESSAGE_MAX = 512;
 const TEXT_PER_MESSAGE = 100 * 1024;
-/** An unanswered message is sent again after this long. */
+/** An unanswered message is resent after this long. */
 const RESEND_AFTER_MS = 1000;
 
 export class ResultOutbox {
@@ -26,7 +28,10 @@ export class ResultOutbox {
   #id: number;
   #flushing = false;
 
-  /** @param isCongested whether the link to the leader is backed up, so that an unanswered message may not have left yet. */
+  /**
+   * @param isCongested Whether the link to the leader is backed up, so that an unanswered message
+   * may still be queued.
+   */
   constructor(
     context: NodeContext,
     send: (items: readonly ResultItem[], id: number) => void,
@@ -67,8 +72,9 @@ export class ResultOutbox {
   }
 
   /**
-   * @param told called for each result of that message. One that needs more copies is back with the
-   * caller.
+   * Handles the leader's reply.
+   * @param told Called for each result in the message. The caller is responsible for results that
+   * need more copies.
    */
   answered(
     id: number,
@@ -77,7 +83,7 @@ export class ResultOutbox {
   ): void {
     const message = this.#sent.get(id);
     if (message === undefined) return;
-    if (verdicts.length !== message.items.length) return; // not recorded there: the resend timer goes on
+    if (verdicts.length !== message.items.length) return; // The results were not recorded, so leave them for the resend timer.
     this.#sent.delete(id);
     for (const [position, item] of message.items.entries()) {
       this.#fences.delete(item.fence);
@@ -85,7 +91,7 @@ export class ResultOutbox {
     }
   }
 
-  /** Sends everything again at once, to a new leader or in a new session. */
+  /** Resends everything immediately, for a new leader or a new session. */
   resend(): void {
     for (const [id, message] of this.#sent) {
       message.at = this.#context.now();
@@ -111,8 +117,8 @@ export class ResultOutbox {
   }
 
   /**
-   * How many results fit into one message: at least one, since the reducer bounds the values and
-   * the tail of each.
+   * Returns how many results fit in one message. One always fits, because its values and log tail
+   * are bounded.
    */
   #countThatFits(): number {
     let text = 0;
@@ -125,7 +131,7 @@ export class ResultOutbox {
     return count;
   }
 
-  /** @returns whether anything still waits for its answer. */
+  /** Resends overdue messages. Returns whether any message is still unanswered. */
   #resendOld(): boolean {
     const now = this.#context.now();
     for (const [id, message] of this.#sent) {

@@ -1,22 +1,25 @@
 /**
- * Watches how much room the disk of this node has. With too little the node takes no modules, frees
- * what nobody needs, and reports it. When not even the log finds room any more, the execution that
- * has most on the disk is handed back.
+ * Monitors this node's free disk space. When it is low, the node accepts no modules, removes
+ * unneeded blobs and reports the condition. If even the Raft log cannot be written, the execution
+ * that uses the most disk space is requeued.
  */
 import { isDiskShort, shortageText, type DiskRoom } from '../../ports/disk.ts';
 import type { NodeContext } from '../context.ts';
 
-/** Time between two looks. */
+/** The interval between checks. */
 const LOOK_EVERY_MS = 1000;
-/** Time between two tries to free what nobody needs. */
+/** The interval between attempts to remove unneeded blobs. */
 const FREE_EVERY_MS = 60_000;
-/** How many looks in a row the log may wait for room before an execution has to go. */
+/**
+ * An execution is requeued once the log has been waiting for space for this many consecutive
+ * checks.
+ */
 const LOG_WAITS_MAX = 2;
 
 export interface RoomWatchHooks {
-  /** Whether something of the log cannot be written for lack of room. */
+  /** Whether a write to the Raft log is waiting for disk space. */
   logWaits(): boolean;
-  /** Called when there is too little room, or enough again. */
+  /** Called when disk space becomes too low, or sufficient again. */
   changed(): void;
   free(): void;
   endLargest(): void;
@@ -34,7 +37,7 @@ export class RoomWatch {
     this.#hooks = hooks;
   }
 
-  /** Whether there is too little room for modules. */
+  /** Whether disk space is too low to run modules. */
   get short(): boolean {
     return this.#short;
   }
@@ -50,8 +53,7 @@ export class RoomWatch {
 
   #judge(room: DiskRoom): void {
     const logWaits = this.#hooks.logWaits();
-    // Twice as much room is needed to end the shortage, so that not every module that ends begins
-    // it anew.
+    // Require twice the space to end a shortage, so that the state does not flap with each module.
     const short = logWaits || isDiskShort(room, this.#short ? 2 : 1);
     if (short) this.#say(room, logWaits);
     else this.#context.troubles.clear('disk-full');

@@ -1,7 +1,7 @@
 /**
- * Specifications of runs that this node works for and that its own log, if it has one, does not
- * hold yet. They are decoded when first asked for: a member has most of them in its state by then,
- * and decoding a large one takes many turns.
+ * Caches the run specifications that the leader sends for runs that are not in the local replica.
+ * They are decoded lazily, because a member usually has them in its state by then and decoding a
+ * large one takes many turns.
  */
 import type { RunId, RunNumber } from '../../core/lib/ids.ts';
 import type { Slice } from '../../core/lib/slice.ts';
@@ -12,9 +12,15 @@ import { decodeSpecInSlices } from '../../protocol/spec-codec.ts';
 import type { NodeContext } from '../context.ts';
 import { inTurns } from '../turns.ts';
 
-/** Runs whose specification is kept; the least recently used goes first. The leader sends it again when asked. */
+/**
+ * The maximum number of cached specifications. The least recently used is evicted, and the leader
+ * resends it on request.
+ */
 const SPECS_MAX = 256;
-/** Specifications that are on their way at once; each may be as large as its first slice says. */
+/**
+ * The maximum number of partly received specifications. Each allocates the full size announced in
+ * its first slice.
+ */
 const UNFINISHED_MAX = 8;
 
 interface Partial {
@@ -41,13 +47,17 @@ export class SpecCache {
   readonly #specs = new Map<RunNumber, Whole>();
   readonly #partial = new Map<RunNumber, Partial>();
 
-  /** @param decoded called when a specification that `get` could not give at once is ready. */
+  /**
+   * @param decoded Called when a specification that `get` could not return immediately is ready.
+   */
   constructor(context: NodeContext, decoded: (run: RunNumber) => void) {
     this.#context = context;
     this.#decoded = decoded;
   }
 
-  /** Gives a specification; undefined while it is not here or not decoded (see `expects`). */
+  /**
+   * Returns a specification, or undefined if it is missing or still being decoded (see `expects`).
+   */
   get(run: RunNumber): KnownSpec | undefined {
     const whole = this.#specs.get(run);
     if (whole === undefined) return undefined;
@@ -57,18 +67,15 @@ export class SpecCache {
     return whole.known;
   }
 
-  /**
-   * Whether the specification is here and only has to be decoded, so that nobody has to be asked
-   * for it.
-   */
+  /** Whether the specification is being decoded, so it need not be requested. */
   expects(run: RunNumber): boolean {
     return this.#specs.get(run)?.decoding === true;
   }
 
   /**
-   * Adds a slice. Slices come in order; one that does not continue the last is dropped, and the
-   * worker asks again.
-   * @returns whether the specification is complete.
+   * Adds a slice. Slices arrive in order; one that is out of sequence is dropped, and the worker
+   * requests the specification again.
+   * @returns Whether the specification is complete.
    */
   add(run: RunNumber, runId: RunId, offset: number, total: number, slice: Uint8Array): boolean {
     if (this.#specs.has(run) || total > SPEC_BYTES_MAX || offset + slice.length > total)
@@ -112,7 +119,7 @@ export class SpecCache {
     inThisTurn = false;
   }
 
-  /** Decodes a specification in slices. One that cannot be read is dropped and asked for again. */
+  /** Decodes a specification in slices. A malformed one is dropped and requested again. */
   *#decodeInSlices(bytes: Uint8Array, slice: Slice): Generator<undefined, RunSpec | undefined> {
     try {
       return yield* decodeSpecInSlices(bytes, slice);

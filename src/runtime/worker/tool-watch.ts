@@ -1,13 +1,13 @@
 /**
- * Keeps the list of programs that this node offers up to date. It looks for those that live runs
- * require, as long as they do.
+ * Keeps this node's advertised tools up to date by repeatedly searching for those that unfinished
+ * runs require.
  */
 import { jsonText } from '../../core/lib/json-text.ts';
 import type { WantedTool } from '../../core/lib/wanted-tool.ts';
 import type { NodeContext } from '../context.ts';
 import { TOOLS_KEPT_MAX } from '../limits.ts';
 
-/** Time between two looks for the same programs. */
+/** The interval between searches for the same tools. */
 const LOOK_AGAIN_MS = 5000;
 
 export class ToolWatch {
@@ -17,13 +17,13 @@ export class ToolWatch {
   #lookedAt = -Infinity;
   #looking = false;
 
-  /** @param changed called when the capabilities of the node have changed. */
+  /** @param changed Called when the node's capabilities have changed. */
   constructor(context: NodeContext, changed: () => void) {
     this.#context = context;
     this.#changed = changed;
   }
 
-  /** Takes in which programs live runs require. Each answer of the leader says it. */
+  /** Updates the list of required tools, which every keepalive reply contains. */
   want(tools: readonly WantedTool[]): void {
     const { toolFinder } = this.#context.ports;
     if (toolFinder === undefined || this.#looking || tools.length === 0) return;

@@ -1,7 +1,7 @@
 /**
- * The part of a node that executes modules. It keeps a session with the leader, takes claims,
- * executes them, and sends each result until the leader says that it is recorded. It does not need
- * the log, so a node without one works the same way.
+ * The part of a node that runs modules. It maintains a session with the leader, accepts claims,
+ * runs them and resends each result until the leader confirms it. It does not use the log, so it
+ * works the same way on nodes without one.
  */
 import type { CellId, MemberId, NodeId, SessionId } from '../../core/lib/ids.ts';
 import type { Capabilities, RunningClaim } from '../../core/cell/spec/types.ts';
@@ -16,9 +16,12 @@ import { Executions, type ExecutionsHooks } from './executions.ts';
 import { LeaderWord } from './leader-word.ts';
 import { ToolWatch } from './tool-watch.ts';
 
-/** Most of its own addresses that a node tells the leader. */
+/** The maximum number of its own addresses that a node reports to the leader. */
 const ADDRESSES_MAX = 16;
-/** Unanswered keepalives that are remembered, to tell when an answer's question was sent. */
+/**
+ * The number of recent keepalives whose send time is remembered, for computing the lease from a
+ * reply.
+ */
 const KEEPALIVES_REMEMBERED_MAX = 64;
 
 type Session =
@@ -35,25 +38,30 @@ export interface WorkerHooks
   extends Omit<DeliveriesHooks, 'send' | 'waits' | 'isCongested'>, ExecutionsHooks {
   readonly inputs: Pick<InputGate, 'start' | 'cancel' | 'fenced' | 'fetching'>;
   receiveBytesPerSecond(): number;
-  /** How many blobs this node has evicted, deleted or found damaged since it started. */
+  /** Returns how many blobs this node has evicted, deleted or found corrupt since it started. */
   lostBlobs(): number;
-  /** Takes in where the leader is, as another node says. */
+  /** Called with another node's hint about the current leader. */
   hinted(hint: LeaderHint): void;
-  /** The leader answered a keepalive. */
+  /** Called with the leader's reply to a keepalive. */
   answered(answer: Extract<WorkMessage, { type: 'keepaliveReply' }>): void;
-  /** Member id to open the session with, '' for a node that stores no log, undefined while that is not settled. */
+  /**
+   * Returns the member ID for the session: '' if the node stores no log, or undefined if that is
+   * not decided yet.
+   */
   member(): MemberId | '' | undefined;
-  /** Calls `suspended` if this process has slept and nobody has noticed yet. */
+  /** Calls `suspended` if the process was suspended and that has not been detected yet. */
   checkSuspended(): void;
-  /** Asks the cell what claims of another one are called here; `done` gets those that may go on. */
+  /**
+   * Maps claims from a previous cell to the current one. `done` receives those that may continue.
+   */
   place(claims: readonly CarriedClaim[], done: (placed: readonly PlacedClaim[]) => void): void;
-  /** Told why the leader refused a session: an error code. */
+  /** Called with the error code when the leader rejects a session. */
   refused(code: string): void;
 }
 
 /**
- * First wait before a leader that has not answered is greeted again; each later wait is twice as
- * long. A new leader needs a round trip and a sync before it can answer.
+ * The initial delay before contacting a new leader again; it doubles each time. A new leader needs
+ * a round trip and a sync before it can reply.
  */
 const GREET_AGAIN_MS = 10;
 
@@ -67,7 +75,7 @@ export class Worker {
   #leader: NodeId | '' = '';
   #leaderAnswered = false;
   #session: Session = { state: 'none' };
-  /** The member that the session was opened for: the disk with the log, '' for none. */
+  /** The member ID that the session was opened with; '' if the node stores no log. */
   #member: MemberId | '' = '';
   /** The capabilities that the session was opened with. */
   #told: Capabilities | undefined;
@@ -75,10 +83,10 @@ export class Worker {
   #refusedAt = -Infinity;
   #requestId: number;
   #sequence = 0;
-  /** When each unanswered keepalive was sent, and to whom. */
+  /** When, and to which node, each recent keepalive was sent. */
   readonly #sent = new Map<number, { readonly at: number; readonly to: NodeId }>();
   #load = 0;
-  /** The cell that is being asked about what this node has brought along. */
+  /** The cell that is being asked to map the carried claims. */
   #askedCell: CellId | '' = '';
 
   constructor(context: NodeContext, hooks: WorkerHooks) {
@@ -134,7 +142,7 @@ export class Worker {
     return this.#executions.graceMs;
   }
 
-  /** Blobs that the log does not know yet: files and logs of what was executed here. */
+  /** Yields the artifacts and logs of local executions whose results are not recorded yet. */
   *unrecorded(): Generator<BlobRef> {
     for (const { outcome } of this.#executions.unrecorded()) {
       yield* blobsOfOutcome(outcome);
@@ -142,7 +150,7 @@ export class Worker {
     }
   }
 
-  /** Ends at once what was handed back. */
+  /** Kills the executions that are being requeued, without waiting for their grace period. */
   kill(): void {
     this.#executions.kill();
   }
@@ -151,7 +159,7 @@ export class Worker {
     this.#load = load;
   }
 
-  /** The cell goes on under another name: what is executed for it goes on, too. */
+  /** Switches to the cell's new ID after a takeover. Running executions continue. */
   renamed(cell: CellId): void {
     this.#cell = cell;
     this.#leader = '';
@@ -159,8 +167,8 @@ export class Worker {
   }
 
   /**
-   * Called whenever the cell or the leader changes. Another cell needs another session; another
-   * leader goes on with the same one.
+   * Updates the cell and the leader. A new cell needs a new session; a new leader continues the
+   * existing one.
    */
   follow(cell: CellId | '', leader: NodeId | ''): void {
     if (cell !== this.#cell) {
@@ -170,14 +178,14 @@ export class Worker {
     const changed = leader !== this.#leader;
     this.#leader = leader;
     if (cell === '' || leader === '') return;
-    // This disk became another member, or none. The leader must hear of it, and the claims move to
-    // the new session.
+    // The disk's member ID has changed. Open a new session to report it; the claims move to that
+    // session.
     const member = this.#hooks.member();
     if (this.#session.state === 'open' && member !== undefined && member !== this.#member)
       this.#session = { state: 'none' };
     if (!changed) {
-      // The leader refused a session before, perhaps because it had been elected and had not begun.
-      // It is asked again, but not at once.
+      // Retry a rejected session after a short delay. The leader may have been elected but not yet
+      // ready.
       if (
         this.#session.state === 'none' &&
         this.#context.now() - this.#refusedAt >= this.#context.timing.heartbeatMs
@@ -192,8 +200,8 @@ export class Worker {
   }
 
   /**
-   * Sends keepalives at short intervals until a new leader answers. It takes none before the first
-   * entry of its term is committed.
+   * Sends keepalives at short intervals until a new leader replies, which it does only once its
+   * first entry is committed.
    */
   #greet(leader: NodeId, againMs: number): void {
     this.#keepalive();
@@ -204,9 +212,9 @@ export class Worker {
   }
 
   /**
-   * Repeats what a lost connection may have swallowed, now that there is a connection again. The
-   * next regular keepalive may come too late: a short network failure must not end an exclusive
-   * module that ran for hours.
+   * Resends messages that may have been lost with the connection to the leader. The next regular
+   * keepalive could be too late, and a brief network failure must not kill an exclusive module that
+   * has run for hours.
    */
   peerUp(peer: NodeId): void {
     if (peer !== this.#leader) return;
@@ -214,30 +222,30 @@ export class Worker {
     this.results.resend();
   }
 
-  /** Tells the leader that the capabilities of this node have changed. */
+  /** Reports a change in this node's capacity to the leader. */
   offer(): void {
     if (this.#session.state === 'open') this.#keepalive();
   }
 
-  /** Hands back the execution that has most on the disk, since there is no room for the log. */
+  /** Requeues the execution that uses the most disk space, to make space for the Raft log. */
   endLargest(): void {
     this.#executions.endLargest();
   }
 
-  /** Takes no more work. @param now also hands back what runs. */
+  /**
+   * Stops accepting work.
+   * @param now Whether to requeue the running executions too.
+   */
   drain(now: boolean): void {
     this.#executions.drain(now);
     this.#keepalive();
   }
 
-  /**
-   * Gives up everything that was promised for a time, since the monotonic clock stood still or the
-   * event loop was blocked.
-   */
+  /** Gives up all leases, because the monotonic clock stood still or the event loop was blocked. */
   suspended(): void {
     this.#executions.fence();
-    // Answers to earlier questions are worth nothing now, and claims may have been given to others.
-    // So nothing begins until a new session is open.
+    // Replies to earlier keepalives prove nothing now, and the claims may have been reassigned.
+    // Start nothing until a new session is open.
     this.#word.voidAll();
     this.#sent.clear();
     if (!this.#executions.stopping) this.#session = { state: 'none' };
@@ -256,8 +264,8 @@ export class Worker {
         if (message.cell === this.#cell) this.#executions.specCame(message);
         return;
       case 'assign':
-        // Claims of an earlier session were given to others, or the leader sends them again in this
-        // one.
+        // Ignore claims for an earlier session. They were either reassigned or will be resent in
+        // this one.
         if (
           message.cell !== this.#cell ||
           this.#session.state !== 'open' ||
@@ -288,8 +296,8 @@ export class Worker {
 
   #keepalive(): void {
     if (this.#context.stopped || this.#cell === '' || this.#leader === '') return;
-    // The leader places modules by the capabilities that the session was opened with. When they
-    // have changed, a new session replaces the old one and keeps the claims.
+    // The leader schedules by the capabilities that the session was opened with. If they change, a
+    // new session replaces it and keeps the claims.
     const isOutdated = this.#told !== this.#context.capabilities;
     if (this.#session.state === 'open' && isOutdated && !this.#executions.stopping)
       this.#session = { state: 'none' };
@@ -341,8 +349,8 @@ export class Worker {
     )
       return;
     this.#member = member;
-    // Claims that wait for a specification have not begun, and the leader may give them to any node
-    // after this.
+    // Claims that are waiting for a specification have not started, so the leader may now reassign
+    // them.
     this.#executions.forgetWaiting();
     const id = ++this.#requestId;
     this.#session = { state: 'opening', id, since: now, target: this.#leader };
@@ -363,7 +371,10 @@ export class Worker {
     });
   }
 
-  /** A session names all that this node executes, so what it has brought from another cell has to be placed first. */
+  /**
+   * Whether claims carried from another cell are still being mapped, starting that if necessary. A
+   * session request must list all executions, so it waits for this.
+   */
   #isUnpacking(): boolean {
     const claims = this.#executions.carried();
     const cell = this.#cell;
@@ -414,8 +425,8 @@ export class Worker {
   }
 
   /**
-   * Reports that this version is too old to store the log of the cell: a member has to understand
-   * everything in it.
+   * Reports a condition if this version is too old to store the cell's log. A member must
+   * understand every entry.
    */
   #compareVersions({ level, version }: Extract<WorkMessage, { type: 'sessionReply' }>): void {
     const { troubles, init, level: own } = this.#context;
@@ -436,8 +447,8 @@ export class Worker {
       return;
     const sent = this.#sent.get(message.sequence);
     if (sent === undefined || sent.to !== from) return;
-    // A new leader may have got earlier results too early to take them. They are sent again, since
-    // their modules hold slots and others wait for them.
+    // A new leader may have received earlier results before it could accept them. Resend them now,
+    // because their modules hold slots and block dependents.
     if (!this.#leaderAnswered) this.results.resend();
     this.#leaderAnswered = true;
     this.#hooks.answered(message);
@@ -452,7 +463,7 @@ export class Worker {
     this.#tools.want(message.tools);
   }
 
-  /** Reports a clock that differs from those of most nodes, for as long as it does. */
+  /** Reports a condition for as long as this node's clock differs from the majority's. */
   #compareClocks({
     wall,
     agreeing,
@@ -476,7 +487,10 @@ export class Worker {
     this.#leader = '';
   }
 
-  /** @param needSpec these claims are not handed back: the specification of their runs is missing here. */
+  /**
+   * Declines claims, so that the leader requeues them.
+   * @param needSpec Whether to keep the claims and only request their runs' specifications.
+   */
   #decline(claims: RunningClaim[], needSpec: boolean): void {
     if (this.#cell === '' || this.#leader === '') return;
     this.#context.sendWork(this.#leader, {
