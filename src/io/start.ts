@@ -279,7 +279,7 @@ async function openPorts(
     observer.notify({
       level: 'warn',
       event: 'blob-stray',
-      message: `${file} lies among the blobs and is none, or not a whole one: it is left alone`,
+      message: `ignoring ${file}: it is in the blob directory but is not a complete blob`,
     });
   opened.push(() => blobStore.close());
   const executor = createExecutor({

@@ -59,7 +59,7 @@ export async function* zip(entries: readonly ZipEntry[]): AsyncGenerator<Uint8Ar
       yield bytes;
     }
     if (size !== entry.size)
-      throw new Error(`${entry.path} has ${size} bytes, and not ${entry.size}`);
+      throw new Error(`${entry.path} is ${size} bytes long, expected ${entry.size}`);
     const end = descriptor(entry, crc);
     yield end;
     written.push({ entry, offset, crc });

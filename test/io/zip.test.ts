@@ -93,7 +93,10 @@ test('more files than the old format has numbers for', { skip }, async (t) => {
 });
 
 test('a file that is not as long as it was said to be cuts the archive off', async () => {
-  await assert.rejects(bytesOf([{ ...entry('a', 'text'), size: 5 }]), /a has 4 bytes, and not 5/);
+  await assert.rejects(
+    bytesOf([{ ...entry('a', 'text'), size: 5 }]),
+    /a is 4 bytes long, expected 5/,
+  );
 });
 
 test('the checksum for old versions of Node.js is that of the new ones', () => {

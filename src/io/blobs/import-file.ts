@@ -109,7 +109,7 @@ export async function moveFilesIn(
     if (!isSealed(await stored(stat(file))))
       throw new SkeinError(
         'MODULE_OUTPUT',
-        'a file was still written to when its module had ended',
+        'an output file was still being written after its module had exited',
         { file },
       );
     const isHere = store.isDurable(named.cid);
@@ -200,7 +200,7 @@ async function digestChunks(handle: FileHandle): Promise<Written> {
 }
 
 function tooLarge(): SkeinError {
-  return new SkeinError('BLOB_TOO_LARGE', `the file has more than ${BLOB_BYTES_MAX} bytes`, {
+  return new SkeinError('BLOB_TOO_LARGE', `the file exceeds the limit of ${BLOB_BYTES_MAX} bytes`, {
     bytesMax: BLOB_BYTES_MAX,
   });
 }
@@ -246,7 +246,7 @@ async function stored<T>(operation: Promise<T>): Promise<T> {
     const full = isDiskFull(error);
     throw new SkeinError(
       full ? 'BLOB_DISK_FULL' : 'BLOB_STORE_FAILED',
-      `the file could not be stored: ${full ? 'there is no room for it on the disk' : error.message}`,
+      `the file could not be stored: ${full ? 'not enough disk space' : error.message}`,
       {},
       { cause },
     );

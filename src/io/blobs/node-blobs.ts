@@ -95,7 +95,9 @@ export class NodeBlobs implements BlobPlace {
   gc(dryRun: boolean): Promise<SweepReport> {
     return new Promise((resolve, reject) =>
       this.#housekeeper.sweep({ dryRun, bytes: 0 }, (error, report) =>
-        report === undefined ? reject(error ?? new Error('nothing is known')) : resolve(report),
+        report === undefined
+          ? reject(error ?? new Error('garbage collection returned no report'))
+          : resolve(report),
       ),
     );
   }
@@ -175,12 +177,12 @@ export class NodeBlobs implements BlobPlace {
     if (large !== undefined)
       throw new SkeinError(
         'REQUEST_TOO_LARGE',
-        `${large[0]} has ${large[1]} bytes, at most ${PACKED_BYTES_MAX} are allowed in a pack: read it alone`,
+        `${large[0]} is ${large[1]} bytes, but the limit per file in a pack is ${PACKED_BYTES_MAX}: download it separately`,
       );
     if (names.reduce((sum, cid) => sum + packedBytes(sizes.get(cid) ?? 0), 0) > PACK_BYTES_MAX)
       throw new SkeinError(
         'REQUEST_TOO_LARGE',
-        `these blobs have more than ${PACK_BYTES_MAX} bytes together: read fewer of them`,
+        `the requested blobs exceed ${PACK_BYTES_MAX} bytes in total: request fewer at a time`,
       );
     const files: Uint8Array[] = [];
     await inParallel(
@@ -326,7 +328,9 @@ export class NodeBlobs implements BlobPlace {
     const { cid } = await this.fetch(text, signal === undefined ? {} : { signal });
     return new Promise((resolve, reject) =>
       this.#blobs.readWhole(cid, (error, read) =>
-        read === undefined ? reject(error ?? new Error('it is empty')) : resolve(read),
+        read === undefined
+          ? reject(error ?? new Error('reading the blob returned no data'))
+          : resolve(read),
       ),
     );
   }
@@ -366,7 +370,7 @@ export class NodeBlobs implements BlobPlace {
           : reject(
               new SkeinError(
                 'BLOB_STORE_FAILED',
-                `${cid} could not be read now: ${error.message}`,
+                `${cid} could not be read for verification: ${error.message}`,
                 { cid },
                 { cause: error },
               ),

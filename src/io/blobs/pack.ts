@@ -32,7 +32,10 @@ export async function importPack(
   const imported: Imported[] = [];
   for await (const bytes of unpacked(source)) {
     if (imported.length >= PACK_FILES_MAX)
-      throw new SkeinError('REQUEST_TOO_LARGE', `a pack has at most ${PACK_FILES_MAX} files`);
+      throw new SkeinError(
+        'REQUEST_TOO_LARGE',
+        `a pack can contain at most ${PACK_FILES_MAX} files`,
+      );
     imported.push(await writer.add(bytes));
   }
   await writer.end();
@@ -50,7 +53,7 @@ export async function* unpacked(source: AsyncIterable<Uint8Array>): AsyncGenerat
       if (length > PACKED_BYTES_MAX)
         throw new SkeinError(
           'REQUEST_TOO_LARGE',
-          `a file in a pack has ${length} bytes, at most ${PACKED_BYTES_MAX} are allowed: send it alone`,
+          `a file in the pack is ${length} bytes, but the limit per file is ${PACKED_BYTES_MAX}: upload it separately`,
         );
       if (rest.byteLength < packedBytes(length)) break;
       yield rest.slice(PACK_HEAD_BYTES, packedBytes(length));
@@ -124,7 +127,7 @@ function storeError(cause: unknown): SkeinError {
   const full = isDiskFull(cause as Error);
   return new SkeinError(
     full ? 'BLOB_DISK_FULL' : 'BLOB_STORE_FAILED',
-    `a file could not be stored: ${full ? 'there is no room for it on the disk' : String(cause)}`,
+    `a file could not be stored: ${full ? 'not enough disk space' : String(cause)}`,
     {},
     { cause },
   );

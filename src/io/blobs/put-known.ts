@@ -196,6 +196,6 @@ function readWhole({ file }: LocalFile): Uint8Array | undefined {
   }
   throw new SkeinError(
     'BLOB_INVALID',
-    `${file} changed each time that it was read: add it to .skeinignore, or run again when nobody writes to it`,
+    `${file} kept changing while it was being read: add it to .skeinignore, or retry when nothing is writing to it`,
   );
 }

@@ -44,7 +44,7 @@ export class SourceFile {
       if (size !== this.size || mtimeMs !== this.#modifiedMs)
         throw new SkeinError(
           'OPTION_INVALID',
-          `${this.#file} changed while it was sent: send it again when nobody writes to it`,
+          `${this.#file} changed during the upload: retry when nothing is writing to it`,
         );
     };
     try {

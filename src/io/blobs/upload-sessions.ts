@@ -61,7 +61,7 @@ export class UploadSessions {
       if (offset !== 0)
         throw new SkeinError(
           'REQUEST_INVALID',
-          `so far ${received} bytes of this upload have come, and this goes on at ${offset}`,
+          `cannot resume the upload at offset ${offset}: the node has received ${received} bytes, so resume from there`,
           { status: 409 },
         );
       this.#begin(session);
@@ -80,7 +80,7 @@ export class UploadSessions {
     if (session === undefined)
       throw new SkeinError(
         'BLOB_NOT_FOUND',
-        `nothing is known here of an upload ${JSON.stringify(key)}: begin with it`,
+        `upload ${JSON.stringify(key)} was not found on this node: start it from the beginning`,
       );
     // Whoever asks has lost the connection, whatever this end of it believes.
     while (session.running !== undefined && !session.file.finishing) await stop(session.running);
@@ -133,7 +133,7 @@ export class UploadSessions {
     if (oldest === undefined)
       throw new SkeinError(
         'LIMIT_EXCEEDED',
-        `${UPLOADS_MAX} files are coming to this node already`,
+        `this node already has ${UPLOADS_MAX} uploads in progress: retry later`,
       );
     this.#forget(...oldest);
   }

@@ -29,9 +29,9 @@ export function slotsAllowed(
   if (slots >= asked) return { slots: asked, why: '' };
   const cause =
     byFiles <= byProcesses
-      ? `a process may open ${openFiles} files here (ulimit -n)`
-      : `only ${processes} more processes may be started here (ulimit -u, or the limit of the service or container)`;
-  return { slots, why: `${slots} slots are offered instead of ${asked}: ${cause}` };
+      ? `the limit on open files is ${openFiles} (ulimit -n)`
+      : `only ${processes} more processes can be started (ulimit -u, or the limit of the service or container)`;
+  return { slots, why: `using ${slots} slots instead of ${asked}: ${cause}` };
 }
 
 /** How many launchers fit into what these slots leave: commands that start faster must not be handed back for it. */

@@ -63,7 +63,7 @@ export async function acquireDataDir(options: DataDirOptions = {}): Promise<Data
     if (typeof held === 'object') return held;
     throw new SkeinError(
       'DATA_DIR_LOCKED',
-      `Another process uses the data directory ${path}${held === '' ? '' : `: ${held}`}`,
+      `Another process is using the data directory ${path}${held === '' ? '' : `: ${held}`}`,
       { path },
     );
   }
@@ -73,7 +73,7 @@ export async function acquireDataDir(options: DataDirOptions = {}): Promise<Data
   }
   throw new SkeinError(
     'DATA_DIR_LOCKED',
-    `All ${SLOT_FOLDERS_MAX} data directories below ${dataRoot(env)} are in use`,
+    `All ${SLOT_FOLDERS_MAX} data directories under ${dataRoot(env)} are in use; choose another one with --data-dir`,
     { path: dataRoot(env) },
   );
 }
@@ -123,12 +123,12 @@ function socketPlace(path: string, env: Environment): Pick<DataDir, 'socketPath'
   const problem = makePrivateFolder(folder);
   if (problem === '') return { socketPath, warnings };
   if (process.platform !== 'linux')
-    throw new Error(`${problem}: remove it, or name a data directory with a shorter path`);
+    throw new Error(`${problem}: remove it, or choose a data directory with a shorter path`);
   return {
     socketPath: join(path, SOCKET_NAME),
     warnings: [
       ...warnings,
-      `${problem}, so the socket of this node is in its data directory only: the command line finds it there, other programs need a shorter --data-dir`,
+      `${problem}, so this node's socket exists only in its data directory. The CLI can reach it there, but other programs need a shorter --data-dir`,
     ],
   };
 }

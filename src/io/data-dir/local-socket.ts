@@ -29,7 +29,7 @@ export function localSocketOf(dataDir: string, env: Environment = process.env): 
     return { path: named, problem: sharedFolderProblem(dirname(named)) };
   const path = throughDescriptor(folder);
   return path === undefined
-    ? { path: named, problem: 'nothing listens there' }
+    ? { path: named, problem: 'no node is listening there' }
     : { path, problem: socketProblem(path, folder) };
 }
 
@@ -49,8 +49,8 @@ function sharedFolderProblem(folder: string): string {
     const isPrivate = found.isDirectory() && (found.mode & 0o077) === 0;
     return isPrivate && found.uid === process.geteuid?.()
       ? ''
-      : `${folder} is not a private folder of this user, so nothing is sent there`;
+      : `${folder} is not a private directory of this user; refusing to connect`;
   } catch {
-    return 'nothing listens there';
+    return 'no node is listening there';
   }
 }

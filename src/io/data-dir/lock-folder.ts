@@ -96,7 +96,7 @@ export class LockFolder {
       const state = await LockFolder.probe(path);
       const host = state === 'dead' && this.#host ? holderElsewhere(path, this.#host) : '';
       if (host !== '')
-        this.elsewhere = `a node on the machine ${host} has it. If that machine is gone for good, remove ${join(this.#folder, name)}`;
+        this.elsewhere = `it is locked by a node on host ${host}. If that host is permanently gone, remove ${join(this.#folder, name)}`;
       if (state === 'alive' || host !== '') alive.push(name);
       else if (state === 'dead') this.#remove(name);
     }

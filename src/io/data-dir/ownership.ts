@@ -15,11 +15,11 @@ export function makePrivateFolder(path: string): string {
   try {
     mkdirSync(path, { recursive: true, mode: 0o700 });
   } catch (error) {
-    return `${path} cannot be made (${(error as Error).message})`;
+    return `${path} cannot be created (${(error as Error).message})`;
   }
   const found = lstatSync(path);
-  if (found.isSymbolicLink()) return `${path} is a link`;
-  if (!found.isDirectory()) return `${path} is no folder`;
+  if (found.isSymbolicLink()) return `${path} is a symbolic link`;
+  if (!found.isDirectory()) return `${path} is not a directory`;
   if (found.uid !== own) return `${path} belongs to another user (uid ${found.uid})`;
   if ((found.mode & 0o777) !== 0o700) chmodSync(path, 0o700);
   return '';
@@ -32,19 +32,19 @@ export function openFolderWarnings(dataDir: string): string[] {
   const isOwn = ({ uid }: Stats): boolean => uid === own || uid === 0;
   const path = realpathSync(dataDir);
   const found = statSync(path);
-  const rule = 'whoever can write there can act as this node and its user';
+  const rule = 'anyone with write access can act as this node and its user';
   if (!isOwn(found))
     return [`the data directory ${path} belongs to another user (uid ${found.uid}): ${rule}`];
   if ((found.mode & OTHERS_WRITE) !== 0)
     return [
-      `every user can write into the data directory ${path}: ${rule}; mend it with: chmod 700 ${shellFile(path)}`,
+      `the data directory ${path} is world-writable: ${rule}; fix it with: chmod 700 ${shellFile(path)}`,
     ];
   for (let above = dirname(path); above !== dirname(above); above = dirname(above)) {
     const folder = statSync(above);
     const isOpen = (folder.mode & OTHERS_WRITE) !== 0 && (folder.mode & STICKY) === 0;
     if (isOpen || !isOwn(folder))
       return [
-        `other users can replace the data directory ${path}, since they can write into ${above}: ${rule}`,
+        `other users can replace the data directory ${path}, because they can write to ${above}: ${rule}`,
       ];
   }
   return [];
@@ -61,7 +61,7 @@ export function socketProblem(socketPath: string, dataDir: string): string {
     const { uid } = statSync(socketPath);
     return uid === own || uid === 0 || uid === statSync(dataDir).uid
       ? ''
-      : `its socket belongs to another user (uid ${uid}), so nothing is sent there`;
+      : `its socket belongs to another user (uid ${uid}); refusing to connect`;
   } catch {
     return '';
   }

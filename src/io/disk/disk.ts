@@ -123,7 +123,7 @@ export function writeAll(
 ): void {
   fs.write(fd, bytes, from, bytes.length - from, position, (error, written) => {
     if (error !== null || from + written >= bytes.length) done(error);
-    else if (written === 0) done(new Error('the disk takes no more bytes'));
+    else if (written === 0) done(new Error('the disk accepted no data (0 bytes written)'));
     else writeAll(fd, bytes, from + written, position + written, done);
   });
 }

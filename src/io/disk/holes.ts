@@ -39,7 +39,7 @@ export async function writeParts(
   for (const { from, to } of writtenParts(bytes)) {
     for (let at = from; at < to;) {
       const { bytesWritten } = await handle.write(bytes, at, to - at, position + at);
-      if (bytesWritten === 0) throw new Error('the disk takes no more bytes');
+      if (bytesWritten === 0) throw new Error('the disk accepted no data (0 bytes written)');
       at += bytesWritten;
     }
   }

@@ -77,7 +77,8 @@ export function loadClusterKey(init: ClusterKeyInit = {}): ClusterKey {
     };
   const created = createKeyFile(path);
   const key = readKeyFile(path);
-  if (key === undefined) throw fileError(path, 'made', new Error('it vanished again'));
+  if (key === undefined)
+    throw fileError(path, 'created', new Error('it was deleted immediately after creation'));
   return {
     ...parts(key),
     source: created ? 'created' : 'file',
@@ -107,7 +108,7 @@ export function formatKey(key: Uint8Array): string {
 function keyProblem(text: string): string | undefined {
   if (text === '') return 'it is empty';
   if (text.startsWith('/key/swarm/psk'))
-    return 'it is a libp2p swarm key, Skein has its own one-line form';
+    return 'it is a libp2p swarm key, but Skein uses its own one-line format';
   const odd = /[^A-Za-z0-9_-]/.exec(text);
   if (odd !== null) return `character ${odd.index + 1} is not a letter, digit, "-" or "_"`;
   if (text.length !== TEXT_LENGTH)
@@ -142,11 +143,11 @@ function createKeyFile(path: string): boolean {
   try {
     return createSecretFile(path, formatKey(randomBytes(CLUSTER_KEY_BYTES)));
   } catch (error) {
-    throw fileError(path, 'made', error);
+    throw fileError(path, 'created', error);
   }
 }
 
-function fileError(path: string, what: 'read' | 'made', cause: unknown): SkeinError {
+function fileError(path: string, what: 'read' | 'created', cause: unknown): SkeinError {
   const reason = cause instanceof Error ? cause.message : String(cause);
   return new SkeinError(
     'OPTION_INVALID',

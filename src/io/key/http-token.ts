@@ -53,7 +53,7 @@ function fromFile(path: string): HttpToken {
   const there = readHttpToken(path);
   const created = there === undefined && create(path);
   const text = there ?? readHttpToken(path);
-  if (text === undefined) throw unusable(path, 'it vanished again');
+  if (text === undefined) throw unusable(path, 'it was deleted immediately after creation');
   const warnings = secretFileWarnings(path, 'HTTP token');
   return { text, source: created ? 'created' : 'file', path, warnings };
 }
@@ -67,7 +67,7 @@ export function readHttpToken(path: string): string | undefined {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw unusable(path, (error as Error).message, true);
   }
-  if (!isHttpToken(text)) throw unusable(path, `it must hold ${HTTP_TOKEN_FORM} in one line`);
+  if (!isHttpToken(text)) throw unusable(path, `it must contain ${HTTP_TOKEN_FORM} on one line`);
   return text;
 }
 
@@ -75,7 +75,7 @@ function create(path: string): boolean {
   try {
     return createSecretFile(path, randomBytes(TOKEN_BYTES).toString('base64url'));
   } catch (error) {
-    throw unusable(path, `it cannot be made: ${(error as Error).message}`, true);
+    throw unusable(path, `it cannot be created: ${(error as Error).message}`, true);
   }
 }
 

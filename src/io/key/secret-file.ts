@@ -51,11 +51,11 @@ export function secretFileWarnings(path: string, what: string): string[] {
   const warnings: string[] = [];
   if ((mode & 0o077) !== 0)
     warnings.push(
-      `the ${what} ${path} can be read by others (mode 0${(mode & 0o777).toString(8)}); mend it with: chmod 600 ${shellFile(path)}`,
+      `the ${what} ${path} is readable by other users (mode 0${(mode & 0o777).toString(8)}); fix it with: chmod 600 ${shellFile(path)}`,
     );
   if (own !== undefined && uid !== own && uid !== 0)
     warnings.push(
-      `the ${what} ${path} belongs to another user (uid ${uid}), who knows it and may change it`,
+      `the ${what} ${path} belongs to another user (uid ${uid}), who can read and change it`,
     );
   return warnings;
 }

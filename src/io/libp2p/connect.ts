@@ -81,7 +81,7 @@ export class Connector {
       const why =
         failure === 'key'
           ? 'most likely its cluster key differs'
-          : 'its cluster key differs, or it is too busy to answer';
+          : 'its cluster key differs, or it is too busy to respond';
       this.#notes.warn(
         'key-mismatch',
         address,

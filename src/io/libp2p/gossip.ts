@@ -63,7 +63,8 @@ export class Gossip {
         this.#notes.warn(
           'beacon-too-large',
           message.from.toString(),
-          `a beacon of ${message.data.byteLength} bytes from ${message.from.toString()} is over ${BEACON_BYTES_MAX}`,
+          `ignored a status beacon from another node: ${message.data.byteLength} bytes exceeds the limit of ${BEACON_BYTES_MAX}`,
+          { peer: message.from.toString() },
         );
         return;
       }
@@ -79,7 +80,7 @@ export class Gossip {
       this.#notes.warn(
         'beacon-too-large',
         'own',
-        `a beacon of ${bytes.byteLength} bytes is over ${BEACON_BYTES_MAX} and was not sent`,
+        `this node's status beacon was not sent: ${bytes.byteLength} bytes exceeds the limit of ${BEACON_BYTES_MAX}`,
       );
       return;
     }

@@ -24,7 +24,7 @@ function connected({
       socket.destroy();
       resolve();
     });
-    socket.once('timeout', () => socket.destroy(new Error('no answer in time')));
+    socket.once('timeout', () => socket.destroy(new Error('connection timed out')));
     socket.once('error', reject);
   });
 }

@@ -219,7 +219,7 @@ function cannotListen(hosts: readonly string[], port: number, cause: unknown): S
   if (cause instanceof Error && 'code' in cause && cause.code === 'EADDRNOTAVAIL')
     return new SkeinError(
       'OPTION_INVALID',
-      `--p2p-host ${hosts.join(', ')} is no address of this machine`,
+      `--p2p-host ${hosts.join(', ')} is not an address of this host`,
       { option: 'p2p-host' },
       { cause },
     );

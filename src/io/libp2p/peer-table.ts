@@ -102,7 +102,7 @@ export class PeerTable {
       clock: this.#init.clock,
       order: this.#order++,
       hello: this.#hello,
-      silent: (silent) => this.#drop(silent, 'no hello came'),
+      silent: (silent) => this.#drop(silent, 'timed out waiting for the hello message'),
       unsupported: (from) => this.#unsupported(from),
     });
     this.#links.set(connection.id, link);
@@ -162,7 +162,7 @@ export class PeerTable {
       notes.warn(
         why,
         link.peer,
-        `${link.peer} at ${link.connection.remoteAddr.toString()} belongs to the cluster ${theirs}, this node to ${ours}: give both the same --cluster-name`,
+        `the node at ${link.connection.remoteAddr.toString()} belongs to the cluster ${theirs}, but this node belongs to ${ours}: start both with the same --cluster-name`,
         { peer: link.peer, version: hello.version, clusterName: hello.clusterName },
       );
       this.#refuse(link);
@@ -175,10 +175,10 @@ export class PeerTable {
       notes.warn(
         'hello-invalid',
         link.peer,
-        `${link.peer} says that it is ${hello.nodeId}, boot ${hello.bootId}: the connection is closed`,
+        `closed the connection to ${link.connection.remoteAddr.toString()}: its hello message (node ${hello.nodeId}, boot ${hello.bootId}) does not match the identity of the connection`,
         { peer: link.peer },
       );
-      this.#drop(link, 'the hello does not fit the connection');
+      this.#drop(link, 'the hello message does not match the connection');
       return false;
     }
     if (link.hello !== undefined) return true;
@@ -200,11 +200,7 @@ export class PeerTable {
       link.connection.direction === 'inbound' &&
       link.openedAt - present.openedAt > DIAL_TIMEOUT_MS
     ) {
-      this.abortOlder(
-        link.peer,
-        link.order,
-        'the peer connected anew: for it this connection is gone',
-      );
+      this.abortOlder(link.peer, link.order, 'the peer reconnected, so this connection is stale');
     }
     link.greeted(hello);
     this.#promote(link.peer, this.#peers.get(link.peer) ?? peer);
@@ -217,7 +213,7 @@ export class PeerTable {
     const past = this.#past.get(before.peer) ?? [];
     if (past.includes(bootId)) {
       const [here, there] = [now, before].map((link) => link.connection.remoteAddr.toString());
-      const message = `two processes are node ${now.peer}, at ${here} and ${there}: a data directory was copied with its node.key. Stop one of them and remove its node.key and log before it starts again`;
+      const message = `two processes, at ${here} and ${there}, have the same node identity: a data directory was copied with its node.key. Stop one of them and remove its node.key and log before restarting it`;
       this.#init.notes.warn('node-twice', now.peer, message, { peer: now.peer });
     }
     this.#past.delete(before.peer);
@@ -279,7 +275,7 @@ export class PeerTable {
     this.#init.notes.warn(
       'frame-dropped',
       `${link.peer} ${error.code}`,
-      `${error.code} from ${link.peer} on ${channel}: ${error.message}; the stream is dropped`,
+      `dropped the ${channel} stream from ${link.connection.remoteAddr.toString()}: ${error.message} (${error.code})`,
       { peer: link.peer, channel, code: error.code },
     );
   }

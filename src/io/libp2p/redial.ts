@@ -29,12 +29,16 @@ export async function redial(
   const outcome = await dialledOrGreeted(init, peer, (bootId, order) => {
     // It answers on another connection: the one that did not must not carry our messages until the system gives it up.
     if (present !== undefined)
-      table.abortOlder(peer, Math.min(before, order), 'the peer does not answer on it');
+      table.abortOlder(
+        peer,
+        Math.min(before, order),
+        'the peer does not respond on this connection',
+      );
     return verdict(bootId);
   });
   // Nobody listens there any more, or somebody else does: what we still hold is half of a dead connection.
   if (outcome === 'refused' || outcome === 'rebooted')
-    table.abortOlder(peer, before, `its process is gone (${outcome})`);
+    table.abortOlder(peer, before, `the peer process is gone (${outcome})`);
   return outcome;
 }
 

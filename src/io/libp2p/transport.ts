@@ -237,7 +237,7 @@ class TransportOnLibp2p implements Libp2pTransport {
       this.#notes.warn(
         'message-too-large',
         channel,
-        `a message of ${bytes.byteLength} bytes on ${channel} is over ${MESSAGE_BYTES_MAX} and was not sent`,
+        `a message on the ${channel} channel was not sent: ${bytes.byteLength} bytes exceeds the limit of ${MESSAGE_BYTES_MAX}`,
         { to, channel },
       );
       return false;

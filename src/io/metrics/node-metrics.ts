@@ -58,33 +58,33 @@ export class NodeMetrics {
     collectDefaultMetrics({ register: this.#registry });
     this.#runSeconds = new Histogram({
       name: 'cicd_pipeline_run_duration_seconds',
-      help: 'From the submission of a run to its end, counted by the leader',
+      help: 'Time from the submission of a run to its end. Recorded by the leader; sum over all nodes',
       labelNames: ['cicd_pipeline_name', 'cicd_pipeline_result'],
       buckets,
       registers,
     });
     this.#runErrors = new Counter({
       name: 'cicd_pipeline_run_errors_total',
-      help: 'Runs that failed, counted by the leader',
+      help: 'Number of failed runs. Recorded by the leader; sum over all nodes',
       labelNames: ['cicd_pipeline_name', 'error_type'],
       registers,
     });
     this.#waitSeconds = new Histogram({
       name: 'skein_module_wait_seconds',
-      help: 'From the time a module could run until a node took it first, counted by the leader',
+      help: 'Time from a module becoming ready to its first attempt. Recorded by the leader; sum over all nodes',
       buckets,
       registers,
     });
     this.#moduleSeconds = new Histogram({
       name: 'skein_module_run_seconds',
-      help: 'How long this node executed a module',
+      help: 'Duration of module executions on this node',
       labelNames: ['result'],
       buckets,
       registers,
     });
     this.#sentBytes = new Counter({
       name: 'skein_blob_sent_bytes_total',
-      help: 'Bytes of files that this node sent to others',
+      help: 'Blob bytes that this node has sent to other nodes',
       registers,
     });
     this.#endEvents = init.api.follow('', undefined, (events) => {
@@ -108,7 +108,7 @@ export class NodeMetrics {
     const status = api.status();
     this.#node(status, version);
     this.#replication(status);
-    this.#set('skein_blob_bytes', 'Bytes of files on this node', [
+    this.#set('skein_blob_bytes', 'Total size of the blobs on this node', [
       [{}, blobs.list().reduce((sum, { size }) => sum + size, 0)],
     ]);
     await this.#runs();
@@ -125,32 +125,34 @@ export class NodeMetrics {
     const busy = nodes.filter((one) => isThere(one) && one.slotsUsed > 0).length;
     const here = nodes.filter(isThere).length;
     this.#set('skein_build_info', 'Version of this node', [[{ version }, 1]]);
-    this.#set('skein_leader', 'Whether this node leads', [[{}, Number(leaderId === node.nodeId)]]);
-    this.#set('skein_term', 'Rises with each election', [[{}, term]]);
-    this.#set('skein_commit_index', 'Last entry of the log that a majority has', [
+    this.#set('skein_leader', 'Whether this node is the leader', [
+      [{}, Number(leaderId === node.nodeId)],
+    ]);
+    this.#set('skein_term', 'Current Raft term, which increases with each election', [[{}, term]]);
+    this.#set('skein_commit_index', 'Index of the last committed Raft log entry', [
       [{}, commitIndex],
     ]);
-    this.#set('skein_voters_alive', 'Voters that answer', [
+    this.#set('skein_voters_alive', 'Number of reachable voters', [
       [{}, voters.filter(({ alive }) => alive).length],
     ]);
-    this.#set('skein_losses_tolerated', 'How many more voters may be lost', [
+    this.#set('skein_losses_tolerated', 'Number of voters that can fail without losing quorum', [
       [{}, lossesTolerated],
     ]);
-    this.#set('skein_slots', 'Cpu slots of the cluster', [
+    this.#set('skein_slots', 'CPU slots in the cluster, by state', [
       [{ state: 'used' }, slots.used],
       [{ state: 'free' }, Math.max(0, slots.total - slots.used)],
     ]);
-    this.#set('cicd_worker_count', 'Nodes of the cluster', [
+    this.#set('cicd_worker_count', 'Nodes in the cluster, by state', [
       [{ cicd_worker_state: 'busy' }, busy],
       [{ cicd_worker_state: 'available' }, here - busy],
       [{ cicd_worker_state: 'offline' }, nodes.length - here],
     ]);
     if (self?.memoryUsed !== undefined)
-      this.#set('skein_memory_used_bytes', 'Memory of this machine in use', [
+      this.#set('skein_memory_used_bytes', 'Memory in use on the host of this node', [
         [{}, self.memoryUsed],
       ]);
     if (self?.diskFree !== undefined)
-      this.#set('skein_disk_free_bytes', 'Room on the disk of the data directory', [
+      this.#set('skein_disk_free_bytes', 'Free space on the disk that holds the data directory', [
         [{}, self.diskFree],
       ]);
   }
@@ -212,15 +214,16 @@ export class NodeMetrics {
     };
     try {
       const { modules } = await api.queue({ consistency: 'local', signal });
-      this.#set('skein_modules', 'Modules of runs that have not ended', [
+      this.#set('skein_modules', 'Modules of the unfinished runs in the cluster, by phase', [
         [{ phase: 'waiting' }, modules.waiting],
         [{ phase: 'ready' }, modules.ready],
         [{ phase: 'running' }, modules.claimed],
       ]);
-      this.#set('cicd_pipeline_run_active', 'Runs that have not ended', [
-        ...(await active('pending', 'pending')),
-        ...(await active('running', 'executing')),
-      ]);
+      this.#set(
+        'cicd_pipeline_run_active',
+        'Unfinished runs in the cluster, by pipeline and state',
+        [...(await active('pending', 'pending')), ...(await active('running', 'executing'))],
+      );
     } catch {
       // Whether the cluster is well is told by the others.
     }

@@ -8,7 +8,7 @@ import { SUBMISSION_BYTES_MAX } from './limits.ts';
 
 /** What to do about a run that is too large. */
 export const TOO_LARGE_HINT =
-  'Submit it as several runs; modules that differ in a value only can be one with `foreach`, and long commands can be files.';
+  'Split it into several runs, use `foreach` for modules that differ only in a value, or move long commands into files.';
 
 /** @throws SkeinError REQUEST_TOO_LARGE with its size and what is allowed */
 export function checkSize(spec: RunSpec): void {
@@ -22,7 +22,7 @@ export function checkSize(spec: RunSpec): void {
 function tooLarge(count: string, size: number, sizeMax: number): SkeinError {
   return new SkeinError(
     'REQUEST_TOO_LARGE',
-    `The run is too large to be submitted: its ${count} take ${sizeText(size)}, at most ${sizeText(sizeMax)} are allowed`,
+    `The run is too large to submit: its ${count} take ${sizeText(size)}, but the limit is ${sizeText(sizeMax)}`,
     { hint: TOO_LARGE_HINT },
   );
 }

@@ -36,7 +36,10 @@ export async function loadText(
 ): Promise<{ readonly pipeline: Pipeline; readonly options: CompileOptions }> {
   const beside = from === undefined ? undefined : await place.beside?.(from);
   if (from !== undefined && beside === undefined)
-    throw new SkeinError('REQUEST_INVALID', 'Nothing here knows of earlier runs');
+    throw new SkeinError(
+      'REQUEST_INVALID',
+      '`from` cannot be used: this server has no access to earlier runs',
+    );
   const hasFiles = beside !== undefined;
   return {
     pipeline: await loadPipeline({ text, file, directory: null, hasFiles }),

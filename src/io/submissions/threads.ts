@@ -58,11 +58,11 @@ export class SubmissionThreads {
   }
 
   async #perform(task: Task): Promise<Answer> {
-    if (this.#closed) throw new SkeinError('NODE_STOPPING', 'the node stops');
+    if (this.#closed) throw new SkeinError('NODE_STOPPING', 'the node is shutting down');
     if (this.#waiting.length >= SUBMISSIONS_WAITING_MAX)
       throw new SkeinError(
         'LIMIT_EXCEEDED',
-        `${SUBMISSIONS_WAITING_MAX} large submissions wait to be read at this node`,
+        `${SUBMISSIONS_WAITING_MAX} large submissions are already waiting to be parsed on this node`,
         { retryable: true },
       );
     const { promise, resolve, reject } = Promise.withResolvers<Answer>();
@@ -78,7 +78,7 @@ export class SubmissionThreads {
 
   close(): void {
     this.#closed = true;
-    const error = new SkeinError('NODE_STOPPING', 'the node stops');
+    const error = new SkeinError('NODE_STOPPING', 'the node is shutting down');
     for (const job of this.#waiting.splice(0)) job.reject(error);
     for (const thread of this.#threads) thread.end(error);
   }
@@ -133,7 +133,7 @@ class SubmissionThread {
           : error,
       ),
     );
-    this.#worker.on('exit', () => this.end(new Error('the thread that read a submission ended')));
+    this.#worker.on('exit', () => this.end(new Error('the submission thread exited unexpectedly')));
   }
 
   get busy(): boolean {
@@ -206,7 +206,7 @@ class SubmissionThread {
 }
 
 function tooLarge(what: string): SkeinError {
-  return new SkeinError('REQUEST_TOO_LARGE', `To read this submission takes ${what}`, {
+  return new SkeinError('REQUEST_TOO_LARGE', `Parsing this submission takes ${what}`, {
     hint: TOO_LARGE_HINT,
   });
 }

@@ -90,7 +90,7 @@ test('it goes on only where it broke off, or from its beginning; what is not kno
   );
   await assert.rejects(
     one.sessions.put('upload-1', 5, Readable.from([bytes])),
-    /so far 0 bytes of this upload have come, and this goes on at 5/,
+    /cannot resume the upload at offset 5: the node has received 0 bytes/,
   );
   await assert.rejects(one.sessions.put('upload-1', 0, breaking(bytes)), /aborted/);
   for (const offset of [10, BLOB_CHUNK_BYTES + 50])

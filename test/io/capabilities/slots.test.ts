@@ -7,7 +7,7 @@ test('slots beyond the limit of open files or of processes are not offered', () 
   assert.deepEqual(slotsAllowed(8, 1024, Infinity), { slots: 8, why: '' });
   const byFiles = slotsAllowed(300, 256, Infinity);
   assert.equal(byFiles.slots, 64);
-  assert.match(byFiles.why, /^64 slots are offered instead of 300: .*256 files.*ulimit -n/);
+  assert.match(byFiles.why, /^using 64 slots instead of 300: .*open files is 256 .*ulimit -n/);
   const byProcesses = slotsAllowed(300, 20_000, 100);
   assert.equal(byProcesses.slots, 18);
   assert.match(byProcesses.why, /100 more processes.*ulimit -u/);

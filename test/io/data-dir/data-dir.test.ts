@@ -151,7 +151,7 @@ test('where machines share a folder, the lock of another one is not taken for de
       acquireDataDir({ dataDir, host: here }),
       (error) =>
         isLocked(error) &&
-        (error as Error).message.includes(`machine ${host.name} has it`) &&
+        (error as Error).message.includes(`locked by a node on host ${host.name}.`) &&
         (error as Error).message.includes(`remove ${lock}`),
     );
     const next = await acquireDataDir({ env, host: here });
@@ -284,7 +284,7 @@ test('a data directory that others can change is warned about, whether itself or
   };
   assert.equal(await warnings(), '');
   fs.chmodSync(dataDir, 0o777);
-  assert.match(await warnings(), /every user can write into .*chmod 700/);
+  assert.match(await warnings(), /is world-writable: .*chmod 700/);
   fs.chmodSync(dataDir, 0o755);
   fs.chmodSync(above, 0o777);
   assert.match(await warnings(), /other users can replace the data directory/);

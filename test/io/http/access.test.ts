@@ -125,12 +125,12 @@ test('the token is made once, beside the key, for its owner alone; else in the d
   assert.equal(loadHttpToken({ ...init, keyFile: closed }).path, join(home, 'data', 'http.token'));
   assert.equal(loadHttpToken({ ...init, token: TOKEN }).source, 'environment');
   chmodSync(made.path, 0o644);
-  assert.match(loadHttpToken(init).warnings.join(), /can be read by others \(mode 0644\)/);
+  assert.match(loadHttpToken(init).warnings.join(), /is readable by other users \(mode 0644\)/);
   writeFileSync(made.path, 'short\n');
   assert.throws(
     () => loadHttpToken(init),
     (error) =>
-      isSkeinError(error, 'OPTION_INVALID') && /at least 16 .* in one line/.test(error.message),
+      isSkeinError(error, 'OPTION_INVALID') && /at least 16 .* on one line/.test(error.message),
   );
   assert.throws(() => loadHttpToken({ ...init, tokenFile: closed }), /cannot be used: ENOTDIR/);
 });

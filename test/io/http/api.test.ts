@@ -144,12 +144,12 @@ test('a wrong body names every place by its path', async () => {
       '$.spec.modules[2].needs[0]',
       /no module at position 99/,
     ],
-    [{ spec: change(2, { needs: [2] }) }, '$.spec.modules[2].needs[0]', /cannot need itself/],
+    [{ spec: change(2, { needs: [2] }) }, '$.spec.modules[2].needs[0]', /cannot depend on itself/],
     [{ spec: change(0, { needs: [3] }) }, '$.spec.modules[0].needs', /cycle/],
     [
       { spec: change(1, { name: 'FetchData' }) },
       '$.spec.modules[1].name',
-      /module 0 has this name/,
+      /duplicate name, also used by module 0/,
     ],
     [{ spec: change(1, { name: 'a\nb' }) }, '$.spec.modules[1].name', /control characters/],
     [
@@ -164,7 +164,7 @@ test('a wrong body names every place by its path', async () => {
         }),
       },
       '$.spec.modules[0].action.bundle',
-      /not among the bundles/,
+      /a bundle that is not in `bundles`/,
     ],
     [
       { spec: { ...good, bundles: { ab: 'x'.repeat(40_000) } } },
@@ -179,7 +179,7 @@ test('a wrong body names every place by its path', async () => {
         },
       },
       `$.spec.bundles.${blobName}.cid`,
-      /the name of a blob/,
+      /must be the CID of a blob/,
     ],
     [
       {
@@ -201,7 +201,7 @@ test('a wrong body names every place by its path', async () => {
         },
       },
       '$.spec.bundles.other',
-      /goes by another name than its blob/,
+      /the key must be the CID of its blob/,
     ],
     [{ spec: change(0, { timeoutMs: -1 }) }, '$.spec.modules[0].timeoutMs', />=0/],
     [
@@ -244,7 +244,7 @@ test('garbage, wrong types of content, too much', async () => {
     [post('{"a":'), 400, 'REQUEST_INVALID', /not valid JSON: /],
     [post('[1,2'), 400, 'REQUEST_INVALID', /not valid JSON: /],
     [post('{"__proto__": {"admin": true}}'), 400, 'REQUEST_INVALID', /not valid JSON/],
-    [post(''), 400, 'REQUEST_INVALID', /does not fit/],
+    [post(''), 400, 'REQUEST_INVALID', /The body is invalid/],
     [post('\u0000'), 400, 'REQUEST_INVALID', /not valid JSON/],
     [post('<run/>', 'application/xml'), 415, 'REQUEST_INVALID', /Unsupported Media Type/i],
     [
@@ -271,7 +271,7 @@ test('unknown paths, methods, verbs and queries', async () => {
   const { request } = testServer();
   const cases: ['GET' | 'POST' | 'DELETE' | 'PUT', string, number, RegExp][] = [
     ['GET', '/nope', 404, /There is no GET \/nope/],
-    ['GET', '/page/nope.js', 404, /The page has no file/],
+    ['GET', '/page/nope.js', 404, /The web UI has no file/],
     ['DELETE', runs, 405, /allowed: GET, HEAD, POST/],
     ['PUT', `${runs}/7f`, 405, /allowed: GET, HEAD, POST/],
     ['POST', `${runs}/7f:explode`, 404, /:cancel/],
@@ -286,7 +286,7 @@ test('unknown paths, methods, verbs and queries', async () => {
     ['GET', `${runs}?phase=done`, 400, /\$\.phase/],
     ['GET', `${runs}?cursor=gone`, 400, /cursor names a run/],
     ['GET', `${runs}/zzz`, 404, /No run has the id "zzz"/],
-    ['GET', '/api/v1/nodes/zzz', 404, /No node is called "zzz"/],
+    ['GET', '/api/v1/nodes/zzz', 404, /No node is named "zzz"/],
     ['GET', `${runs}/%zz`, 400, /not a valid url/],
     ['GET', `${runs}/zzz/events`, 404, /No run/],
     ['GET', `${runs}/zzz/events?after=-1`, 400, /\$\.after/],
@@ -534,7 +534,7 @@ test('health follows the node: 503 with the reason when not ready, while livez a
     assert.equal(answer.statusCode, 503);
     assert.deepEqual(answer.json(), {
       status: 'unhealthy',
-      reason: 'no majority of the voters answers',
+      reason: 'no quorum: a majority of the voters is unreachable',
     });
   }
   assert.equal(
@@ -653,11 +653,11 @@ test('a compiled run cannot name folders outside of the work folder either', asy
   const cases: [object, RegExp][] = [
     [
       { checkpoint: { folder: '../../state', everyMs: 30_000 } },
-      /checkpoint\.folder: a folder below the work folder/,
+      /checkpoint\.folder: must be a directory inside the working directory/,
     ],
     [
       { checkpoint: { folder: '/etc', everyMs: 30_000 } },
-      /checkpoint\.folder: a folder below the work folder/,
+      /checkpoint\.folder: must be a directory inside the working directory/,
     ],
     [files([{ variable: '../../x', param: 'p' }]), /inputs\[0\].*letters, digits and _/],
     [files([{ variable: '..', module: 0, output: 'o' }]), /inputs\[0\].*letters, digits and _/],
@@ -683,7 +683,10 @@ test('a compiled run cannot name folders outside of the work folder either', asy
 
 test('a route that does not say what it does is refused', () => {
   const { app } = testServer();
-  assert.throws(() => app.get('/api/v1/news', () => 'none'), /GET \/api\/v1\/news does not say/);
+  assert.throws(
+    () => app.get('/api/v1/news', () => 'none'),
+    /GET \/api\/v1\/news declares no operation/,
+  );
 });
 
 test('the API document names every route, and its references resolve', async () => {

@@ -85,7 +85,7 @@ test('a busy default port moves up; one that was asked for is an error that name
     listen(t, { port: { port: busy, fixed: true } }),
     (error) =>
       isSkeinError(error, 'OPTION_INVALID') &&
-      error.message.includes(`--http-port ${busy} cannot be used: another process uses it`),
+      error.message.includes(`--http-port ${busy} cannot be used: another process is using it`),
   );
   await assert.rejects(
     listen(t, { host: '203.0.113.7' }),

@@ -192,7 +192,7 @@ for (const [url, headers, status, detail] of [
     log,
     { 'last-event-id': '8' },
     400,
-    /Last-Event-ID header.*as the id of an event of this stream/,
+    /Last-Event-ID header.*must be the ID of an event of this stream/,
   ],
   [log, { 'last-event-id': '8.1e3' }, 400, /Last-Event-ID/],
 ] as const) {

@@ -41,7 +41,7 @@ test('others are told the addresses that are listened on, and no more', async (t
     makeTransport({ listen: { hosts: ['127.0.0.1', '203.0.113.7'], port: 0, fixed: true } }),
     (error) =>
       isSkeinError(error, 'OPTION_INVALID') &&
-      error.message === '--p2p-host 203.0.113.7 is no address of this machine',
+      error.message === '--p2p-host 203.0.113.7 is not an address of this host',
   );
 });
 

@@ -36,6 +36,6 @@ test('a run over that is refused with its size', () => {
     () => checkSize(runWithCommands(700, 50_000)),
     (error) =>
       isSkeinError(error, 'REQUEST_TOO_LARGE') &&
-      /700 modules take 33\.\d MiB, at most 30 MiB are allowed/.test(error.message),
+      /700 modules take 33\.\d MiB, but the limit is 30 MiB/.test(error.message),
   );
 });

@@ -24,7 +24,7 @@ export async function httpAccess(token: HttpToken, host: string): Promise<HttpAc
       userOf,
       token: text,
       isTrusted: async () => false,
-      shown: 'whoever has the token in SKEIN_HTTP_TOKEN',
+      shown: 'clients with the token in SKEIN_HTTP_TOKEN',
     };
   }
   const trusted = await trustedUsers();
@@ -39,8 +39,8 @@ export async function httpAccess(token: HttpToken, host: string): Promise<HttpAc
     userOf,
     shown:
       trusted.size === 0
-        ? `whoever has the token in ${path} (users of this machine cannot be told apart here)`
-        : `programs of this user and root on this machine; others with the token in ${path}`,
+        ? `clients with the token in ${path} (local users cannot be identified on this system)`
+        : `local programs of this user or root; other clients need the token in ${path}`,
     ...(source === 'created' && isNeeded ? { newToken: text } : {}),
   };
 }

@@ -44,7 +44,7 @@ export async function guard(request: FastifyRequest, init: GuardInit): Promise<v
   if (origin !== undefined && originHost(origin) !== host.toLowerCase())
     throw new SkeinError(
       'UNAUTHORISED',
-      `Requests from pages of ${quoted(origin)} are not allowed`,
+      `Cross-origin requests from ${quoted(origin)} are not allowed`,
     );
   if (
     request.routeOptions.config.isOpen === true ||
@@ -54,9 +54,9 @@ export async function guard(request: FastifyRequest, init: GuardInit): Promise<v
     return;
   if (await isAdmitted(request, init)) return init.onAuthenticated(request);
   // Anybody can read this response, so it must not contain a local path.
-  throw new SkeinError('UNAUTHORISED', 'A bearer token is needed: Authorization: Bearer …', {
+  throw new SkeinError('UNAUTHORISED', 'A bearer token is required: Authorization: Bearer …', {
     status: 401,
-    hint: 'Ask the owner of the node for the token: it is in the file http.token beside the cluster key, unless the node was started with SKEIN_HTTP_TOKEN. The command line takes it from SKEIN_HTTP_TOKEN, and needs none for a node of the same user on the same machine.',
+    hint: 'Ask the owner of the node for the token: it is in the file http.token beside the cluster key, unless the node was started with SKEIN_HTTP_TOKEN. The CLI reads it from SKEIN_HTTP_TOKEN, and needs no token for a local node of the same user.',
   });
 }
 

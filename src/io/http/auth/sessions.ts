@@ -93,7 +93,7 @@ const loginLinkSchema = z
     validMs: z.number(),
     urls: z
       .array(z.string())
-      .meta({ description: 'Each with `/#login=LOGIN` behind it opens the page and logs in' }),
+      .meta({ description: 'Addresses of the web UI. Append `/#login=LOGIN` to log in' }),
   })
   .meta({ id: 'LoginLink' });
 export type LoginLinkJson = z.infer<typeof loginLinkSchema>;
@@ -107,7 +107,9 @@ export function sessionRoute(
     'POST',
     '/api/v1/session',
     {
-      summary: 'Exchange the token, or the login of a link, for a cookie, as the page does',
+      summary: 'Log in and get a session cookie',
+      description:
+        'Exchanges the token or a one-time login code for a cookie that is valid for 12 hours. Browsers need it because they cannot send a token with event streams and downloads.',
       isOpen: true,
       bodyBytesMax: LOGIN_BODY_BYTES_MAX,
       body: z.union([
@@ -120,11 +122,13 @@ export function sessionRoute(
       if ('login' in body && !sessions.takeLink(body.login))
         throw new SkeinError(
           'UNAUTHORISED',
-          'This link was used before, or is older than a minute',
-          { status: 403, hint: 'skein open --print prints another one.' },
+          'This login link was already used or has expired (links are valid for one minute)',
+          { status: 403, hint: 'Run `skein open --print` to get a new link.' },
         );
       if ('token' in body && token !== '' && !isToken(body.token, token))
-        throw new SkeinError('UNAUTHORISED', 'This is not the token of the node', { status: 403 });
+        throw new SkeinError('UNAUTHORISED', 'The token is not valid for this node', {
+          status: 403,
+        });
       reply.header('set-cookie', sessions.begin(await userOf(request.raw.socket)));
       return { isOpen: true };
     },
@@ -132,7 +136,8 @@ export function sessionRoute(
   verbs(app, '/api/v1/session')(
     'link',
     {
-      summary: 'A login for somebody else, valid once and for a minute',
+      summary: 'Create a login link for the web UI',
+      description: 'The link can be used once, within one minute.',
       answer: loginLinkSchema,
     },
     (): LoginLinkJson => ({

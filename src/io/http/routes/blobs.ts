@@ -38,7 +38,7 @@ export function blobRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
     'GET',
     '/api/v1/blobs',
     {
-      summary: 'Blobs on this node; `standing` asks the cell why each is kept',
+      summary: 'List the blobs on this node',
       query: blobsQuerySchema,
       answer: view.blobListSchema,
     },
@@ -55,7 +55,7 @@ export function blobRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
   verbs(app, '/api/v1/blobs')(
     'gc',
     {
-      summary: 'Remove what no run needs any more',
+      summary: 'Delete blobs that no run needs',
       body: gcBodySchema,
       answer: view.blobSweepSchema,
     },
@@ -76,8 +76,9 @@ function uploadRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
     'POST',
     '/api/v1/blobs',
     {
-      summary:
-        'Store a file, whose bytes are the body; with `upload` the rest of one whose connection broke',
+      summary: 'Upload a file',
+      description:
+        'The body is the content of the file. Set `upload` to make the upload resumable.',
       query: uploadQuerySchema,
       body: 'bytes',
       bodyBytesMax: BLOB_BYTES_MAX,
@@ -98,12 +99,13 @@ function uploadRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
     'GET',
     '/api/v1/uploads/:upload',
     {
-      summary:
-        'How much has come of a file whose connection broke, and where to go on; what still comes is given up',
+      summary: 'Get the state of a resumable upload',
+      description:
+        'Aborts a transfer that is still in progress for this upload. To resume, send the rest of the file to `POST /api/v1/blobs` with `offset` set to `received`. An interrupted upload is kept for ten minutes.',
       answer: view.uploadStateSchema,
     },
     ({ params: { upload } }): Promise<UploadState> =>
-      blobs.uploads.state(checked(uploadKeySchema, upload, 'The name of the upload')),
+      blobs.uploads.state(checked(uploadKeySchema, upload, 'The upload name')),
   );
 }
 
@@ -114,7 +116,9 @@ function packRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
     'POST',
     '/api/v1/blobs::pack',
     {
-      summary: 'Store many small files, each behind four bytes with its length (big-endian)',
+      summary: 'Upload many small files in one request',
+      description:
+        'Each file is at most 128 KiB and is prefixed with its length as four big-endian bytes. The response lists the blobs in the same order.',
       body: 'bytes',
       bodyBytesMax: PACK_BYTES_MAX,
       answer: view.blobPackSchema,
@@ -127,8 +131,8 @@ function packRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
     'POST',
     '/api/v1/blobs::list',
     {
-      summary:
-        'Store a list of files that are on this node: a value for a parameter of type `files`',
+      summary: 'Create a file list from blobs on this node',
+      description: 'Pass the result as `{"cid": CID}` to a parameter of type `files`.',
       body: listBodySchema,
       answer: view.blobStoredSchema,
       status: 201,
@@ -140,7 +144,7 @@ function packRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
     'POST',
     '/api/v1/blobs::missing',
     {
-      summary: 'Which of these blobs the node does not have',
+      summary: 'Check which blobs are missing on this node',
       body: readBodySchema,
       answer: view.blobMissingSchema,
     },
@@ -151,8 +155,9 @@ function packRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
     'POST',
     '/api/v1/blobs::read',
     {
-      summary:
-        'The bytes of many small files, each behind four bytes with its length (big-endian), fetched from other nodes first if need be',
+      summary: 'Download many small files in one response',
+      description:
+        'Each file is at most 128 KiB and is prefixed with its length as four big-endian bytes. Missing blobs are fetched from other nodes first.',
       body: readBodySchema,
       answer: 'bytes',
     },
@@ -168,7 +173,7 @@ function oneBlobRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
     app,
     'GET',
     '/api/v1/blobs/:cid',
-    { summary: 'How much of a blob is on this node', answer: view.blobProgressSchema },
+    { summary: 'Show how much of a blob is on this node', answer: view.blobProgressSchema },
     ({ params }): BlobProgress => blobs.progress(params.cid),
   );
   route(
@@ -176,8 +181,9 @@ function oneBlobRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
     'GET',
     '/api/v1/blobs/:cid/content',
     {
-      summary:
-        'The bytes, fetched from other nodes first if need be; with `Range` a part of them (206)',
+      summary: 'Download a blob',
+      description:
+        'A missing blob is fetched from other nodes first. `Range` selects one byte range (206, or 416 if it starts past the end). The `ETag` is the CID, for use with `If-Range` and `If-None-Match` (304).',
       query: contentQuerySchema,
       headers: { Range: z.string(), 'If-Range': z.string(), 'If-None-Match': z.string() },
       answer: 'bytes',
@@ -201,7 +207,8 @@ function oneBlobRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
     'GET',
     '/api/v1/blobs/:cid/files',
     {
-      summary: 'The files that a blob lists, if it is a list of files',
+      summary: 'List the files of a file list',
+      description: 'An output with several files is stored as a file list (its `kind` is `tree`).',
       query: filesQuerySchema,
       answer: view.blobFilesSchema,
     },
@@ -217,7 +224,7 @@ function oneBlobRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
     app,
     'DELETE',
     '/api/v1/blobs/:cid',
-    { summary: 'Remove the copy on this node', answer: 'nothing', status: 204 },
+    { summary: "Delete this node's copy of a blob", answer: 'nothing', status: 204 },
     async ({ params }, reply) => {
       await blobs.remove(params.cid);
       return reply.send();
@@ -239,10 +246,14 @@ async function sendContent(
   const { size } = await blobs.fetch(cid, { signal: abortOf(reply) });
   const part = method === 'HEAD' ? 'whole' : partOf(headers, tag, size);
   if (part === 'none')
-    throw new SkeinError('REQUEST_INVALID', `The file has ${size} bytes, and none of this range`, {
-      status: 416,
-      headers: { 'content-range': `bytes */${size}` },
-    });
+    throw new SkeinError(
+      'REQUEST_INVALID',
+      `The requested range is outside the file, which is ${size} bytes long`,
+      {
+        status: 416,
+        headers: { 'content-range': `bytes */${size}` },
+      },
+    );
   reply.type('application/octet-stream').header('accept-ranges', 'bytes');
   if (part === 'whole')
     return reply
@@ -261,7 +272,9 @@ function oneBlobVerbs(app: FastifyInstance, blobs: NodeBlobs): void {
   verb(
     'fetch',
     {
-      summary: 'Bring a blob to this node; 202 while it is on its way',
+      summary: 'Copy a blob to this node',
+      description:
+        'Returns 200 once the blob is complete, or 202 with the progress if it is still being transferred after `waitMs` (at most 10 s).',
       body: fetchBodySchema,
       answer: view.blobProgressSchema,
     },
@@ -275,7 +288,8 @@ function oneBlobVerbs(app: FastifyInstance, blobs: NodeBlobs): void {
   verb(
     'verify',
     {
-      summary: 'Compare every digest; a damaged copy is removed',
+      summary: "Verify this node's copy of a blob",
+      description: 'Checks every digest. A damaged copy is deleted.',
       answer: view.blobVerifiedSchema,
     },
     async ({ params: { cid } }): Promise<view.BlobVerifiedJson> => ({
@@ -284,8 +298,8 @@ function oneBlobVerbs(app: FastifyInstance, blobs: NodeBlobs): void {
     }),
   );
   for (const [word, summary] of [
-    ['pin', 'Keep the copy on this node whatever happens'],
-    ['unpin', 'Keep it as any other'],
+    ['pin', 'Pin a blob so that this node never evicts it'],
+    ['unpin', 'Unpin a blob'],
   ] as const)
     verb(
       word,

@@ -14,10 +14,12 @@ const cacheListSchema = z
     caches: z.array(
       z.strictObject({
         key: z.string(),
-        about: z.string().meta({ description: 'Where it can be used, and its paths' }),
-        size: count.meta({ description: 'As it is stored, compressed' }),
+        about: z
+          .string()
+          .meta({ description: 'Where the cache can be used, and the paths it contains' }),
+        size: count.meta({ description: 'Compressed size in bytes' }),
         keptAt: time,
-        nodes: z.array(z.string()).meta({ description: 'Names of those that have it' }),
+        nodes: z.array(z.string()).meta({ description: 'Names of the nodes that have the cache' }),
       }),
     ),
   })
@@ -37,7 +39,7 @@ export function cacheRoutes(app: FastifyInstance, api: NodeApi): void {
     'GET',
     '/api/v1/caches',
     {
-      summary: 'Folders that runs keep for later ones, on all nodes',
+      summary: 'List the dependency caches on all reachable nodes',
       answer: cacheListSchema,
     },
     async () => presentCaches(await api.caches()),
@@ -45,8 +47,8 @@ export function cacheRoutes(app: FastifyInstance, api: NodeApi): void {
   verbs(app, '/api/v1/caches')(
     'remove',
     {
-      summary:
-        'Remove what was kept under these keys from all nodes; the answer has what there was',
+      summary: 'Delete dependency caches by key',
+      description: 'Also applies to nodes that are offline. The response lists the deleted caches.',
       body: keysBodySchema,
       answer: cacheListSchema,
     },

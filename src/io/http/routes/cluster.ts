@@ -43,7 +43,10 @@ export function clusterRoutes(
     app,
     'GET',
     '/api/v1/status',
-    { summary: 'Leader, voters, how many losses can be taken now', answer: view.statusSchema },
+    {
+      summary: 'Show the leader, the voters and how many nodes can fail',
+      answer: view.statusSchema,
+    },
     () => view.presentStatus(api.status(), httpUrl()),
   );
   route(
@@ -51,13 +54,13 @@ export function clusterRoutes(
     'GET',
     '/api/v1/join',
     {
-      summary: 'What to type on another machine, without the cluster key',
+      summary: 'Get the commands for adding a node',
       answer: view.joinSchema,
     },
     (): view.JoinJson => ({ commands: [...joinCommands()] }),
   );
   for (const [path, summary] of [
-    ['/api/v1/nodes', 'All known nodes'],
+    ['/api/v1/nodes', 'List all known nodes'],
     ['/api/workers', 'Alias of /api/v1/nodes'],
   ] as const)
     route(app, 'GET', path, { summary, answer: view.nodeListSchema }, listNodes);
@@ -66,7 +69,7 @@ export function clusterRoutes(
     'GET',
     '/api/v1/nodes/:node',
     {
-      summary: 'One node, by name, peer id or unique part of it',
+      summary: 'Get a node',
       answer: view.nodeViewSchema,
     },
     ({ params: { node } }) => view.presentNode(findNode(api.nodes(), node)),
@@ -75,7 +78,7 @@ export function clusterRoutes(
     app,
     'GET',
     '/api/v1/nodes/:node/modules',
-    { summary: 'What a node executes now', answer: view.nodeWorkSchema },
+    { summary: 'List the modules running on a node', answer: view.nodeWorkSchema },
     async ({ params: { node } }) =>
       view.presentNodeWork(await api.nodeWork(findNode(api.nodes(), node).nodeId)),
   );
@@ -84,7 +87,7 @@ export function clusterRoutes(
     'GET',
     '/api/v1/activity',
     {
-      summary: 'What ran on which node in the last ten minutes, and who led',
+      summary: 'Show the executions and leaders of the last ten minutes',
       answer: view.activitySchema,
     },
     async () => view.presentActivity(await api.activity()),
@@ -94,7 +97,7 @@ export function clusterRoutes(
     'GET',
     '/api/v1/nodes/:node/history',
     {
-      summary: 'Load, slots, memory and disk of a node in the last ten minutes',
+      summary: "Show a node's resource usage over the last ten minutes",
       answer: view.nodeHistorySchema,
     },
     ({ params: { node } }) =>
@@ -104,7 +107,7 @@ export function clusterRoutes(
     app,
     'GET',
     '/api/v1/nodes/:node/loss',
-    { summary: 'What would happen if a node were lost now', answer: view.nodeLossSchema },
+    { summary: 'Predict the impact of losing a node', answer: view.nodeLossSchema },
     async ({ params: { node } }) =>
       view.presentLoss(await api.nodeLoss(findNode(api.nodes(), node).nodeId)),
   );
@@ -125,19 +128,19 @@ function writeRoutes(app: FastifyInstance, api: NodeApi, httpUrl: () => string):
   };
   verb(
     'drain',
-    { summary: 'Give the node no further modules', headers: keyHeader, answer: drainedSchema },
+    { summary: 'Stop scheduling modules on a node', headers: keyHeader, answer: drainedSchema },
     ({ params: { node }, headers }) => drain(node, true, keyOf(headers)),
   );
   verb(
     'undrain',
-    { summary: 'Give the node modules again', headers: keyHeader, answer: drainedSchema },
+    { summary: 'Resume scheduling modules on a node', headers: keyHeader, answer: drainedSchema },
     ({ params: { node }, headers }) => drain(node, false, keyOf(headers)),
   );
   verb(
     'vouch',
     {
-      summary:
-        'Say that a node out of reach is off: what only one may execute waits for it no more',
+      summary: 'Confirm that an unreachable node is off (manual fencing)',
+      description: 'Exclusive modules then stop waiting for the node.',
       headers: keyHeader,
       body: vouchBodySchema,
       answer: view.statusSchema,
@@ -150,7 +153,8 @@ function writeRoutes(app: FastifyInstance, api: NodeApi, httpUrl: () => string):
   verbs(app, '/api/v1/cluster')(
     'recover',
     {
-      summary: 'Go on with all runs without those who are out of reach',
+      summary: 'Recover from a permanent loss of quorum',
+      description: 'Continues all runs without the unreachable nodes.',
       headers: keyHeader,
       answer: view.statusSchema,
     },
@@ -170,14 +174,14 @@ function healthRoutes(
     app,
     'GET',
     '/livez',
-    { summary: 'The process answers', answer: view.healthSchema },
+    { summary: 'Check that the process responds', answer: view.healthSchema },
     () => ({ status: 'healthy' }),
   );
   for (const path of healthPaths.filter((other) => other !== '/livez')) {
     const summary =
       path === '/readyz'
-        ? 'The node has joined and a majority answers; ?verbose lists the checks'
-        : 'As /readyz';
+        ? 'Check that the node has joined and has a leader and a quorum (otherwise 503)'
+        : 'Alias of /readyz';
     route(
       app,
       'GET',
@@ -219,13 +223,13 @@ function readiness(cluster: ClusterStatus): Check[] {
       name: 'quorum',
       ok: cluster.quorum,
       message: cluster.quorum
-        ? 'a majority of the voters answers'
-        : 'no majority of the voters answers',
+        ? 'a majority of the voters is reachable'
+        : 'no quorum: a majority of the voters is unreachable',
     },
     {
       name: 'leader',
       ok: cluster.leaderId !== '',
-      message: cluster.leaderId === '' ? 'no leader is known' : `${cluster.leader} leads`,
+      message: cluster.leaderId === '' ? 'no leader is known' : `${cluster.leader} is the leader`,
     },
   ];
 }
@@ -249,8 +253,8 @@ function findNode(nodes: readonly NodeView[], wanted: string): NodeView {
   throw new SkeinError(
     'NODE_NOT_FOUND',
     first === undefined
-      ? `No node is called ${shown}`
-      : `${shown} fits ${found.length} nodes: ${found
+      ? `No node is named ${shown}`
+      : `${shown} matches ${found.length} nodes: ${found
           .slice(0, 5)
           .map((node) => `${node.name} (${node.nodeId})`)
           .join(', ')}`,

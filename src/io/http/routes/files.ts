@@ -15,8 +15,8 @@ export function fileRoutes(app: FastifyInstance, api: NodeApi, blobs: NodeBlobs)
     'GET',
     '/api/v1/runs/:run/files',
     {
-      summary:
-        'The files that the modules of a run left, as MODULE/OUTPUT/… in one zip archive, with run.json',
+      summary: "Download a run's artifacts as a zip archive",
+      description: 'The archive contains `MODULE/OUTPUT/…` and `run.json`.',
       query: runFilesQuerySchema,
       answer: 'bytes',
     },

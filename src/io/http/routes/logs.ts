@@ -34,8 +34,9 @@ export function logRoutes(app: FastifyInstance, { api, streams }: LogRoutesInit)
     'GET',
     '/api/v1/runs/:run/modules/:module/log',
     {
-      summary:
-        'What a module printed, as bytes; with `Accept: text/event-stream` as events, which end with `final`',
+      summary: "Get a module's log",
+      description:
+        'Returns the output of all retained executions. With `Accept: text/event-stream` it sends events: `execution` (starts the output of one execution), `output` (`text`, or `base64` if it is not UTF-8, from byte `offset` to `next`), `lost` (the rest is unavailable; `why` is `node` if the node was lost, `dropped` if the execution was stopped or requeued, `silent` if the node does not respond), `idle` (all output so far was sent) and `final` (with the `phase` of the module). An event ID is a log position, so any node can resume from it. Fails with 404 `BLOB_NOT_FOUND` if only offline nodes have the log; a text response that has already begun ends with the reason and is aborted.',
       query: logQuerySchema,
       headers: { 'Last-Event-ID': logPositionSchema },
       answer: 'bytes',
@@ -65,7 +66,7 @@ export function logRoutes(app: FastifyInstance, { api, streams }: LogRoutesInit)
     'GET',
     '/api/v1/runs/:run/modules/:module/log/hits',
     {
-      summary: 'Where a text stands in what a module printed so far, and how often',
+      summary: "Search a module's log",
       query: logHitsQuerySchema,
       answer: logHitsSchema,
     },
@@ -88,8 +89,9 @@ export function logRoutes(app: FastifyInstance, { api, streams }: LogRoutesInit)
     'GET',
     '/api/v1/runs/:run/log',
     {
-      summary:
-        'What all modules of a run printed, each line behind the name of its module; with `Accept: text/event-stream` as events, which end with `final`',
+      summary: 'Get the logs of all modules of a run',
+      description:
+        'Each line is prefixed with the name of its module. With `Accept: text/event-stream` it sends the events of the module logs, each with `module`, and ends with `final`, or with `problem` (`code`, `detail`) if a log is unavailable. These events have no ID, so a client that reconnects starts over.',
       query: runLogQuerySchema,
       answer: 'bytes',
     },
@@ -219,7 +221,7 @@ async function stream(
     void rest.return();
     throw new SkeinError(
       'LIMIT_EXCEEDED',
-      `${SSE_STREAMS_MAX} event streams are open at this node already`,
+      `This node already has the maximum of ${SSE_STREAMS_MAX} open event streams`,
     );
   }
   reply.hijack();

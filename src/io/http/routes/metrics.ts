@@ -16,7 +16,12 @@ export function metricsRoute(app: FastifyInstance, init: MetricsInit): void {
     app,
     'GET',
     '/metrics',
-    { summary: 'How this node and the cluster fare, in the format of Prometheus', answer: 'text' },
+    {
+      summary: 'Get metrics in the Prometheus text format',
+      description:
+        'Counting starts at the first scrape. Labels hold the names of the first 64 pipelines; later ones are labelled `other`.',
+      answer: 'text',
+    },
     async (_given, reply) => {
       const found = await (metrics ??= load());
       return reply.type(found.contentType).send(await found.text());

@@ -19,7 +19,9 @@ export function queueRoutes(app: FastifyInstance, api: NodeApi): void {
     'GET',
     '/api/v1/queue',
     {
-      summary: 'What is paused, what waits, who holds which limits',
+      summary: 'Show the queue',
+      description:
+        'Includes pauses, waiting modules by priority, free slots and the holders of limits. Reads from the leader unless `consistency=local` is set.',
       query: runQuerySchema,
       answer: queueSchema,
     },
@@ -30,7 +32,8 @@ export function queueRoutes(app: FastifyInstance, api: NodeApi): void {
     'GET',
     '/api/v1/queue/explain',
     {
-      summary: 'Why ready modules do not run, together where the same keeps them',
+      summary: 'Explain why ready modules are not running',
+      description: 'Covers the oldest 100 runs and groups their modules by reason.',
       answer: queueExplanationSchema,
     },
     async () => presentQueueExplanation(await api.explainQueue()),
@@ -39,7 +42,8 @@ export function queueRoutes(app: FastifyInstance, api: NodeApi): void {
   verb(
     'pause',
     {
-      summary: 'Execute nothing new in the whole cluster; what is under way goes on',
+      summary: 'Pause scheduling in the whole cluster',
+      description: 'Running modules continue.',
       headers: keyHeader,
       body: reasonBodySchema,
       answer: queuePausedSchema,
@@ -49,7 +53,7 @@ export function queueRoutes(app: FastifyInstance, api: NodeApi): void {
   );
   verb(
     'resume',
-    { summary: 'Go on', headers: keyHeader, answer: queuePausedSchema },
+    { summary: 'Resume scheduling', headers: keyHeader, answer: queuePausedSchema },
     async ({ headers }) =>
       withWarning(api, presentQueuePaused(await api.resumeQueue(keyOf(headers)))),
   );

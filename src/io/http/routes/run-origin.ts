@@ -32,14 +32,14 @@ export async function submissionAgain(
   if (!isFinalPhase(phase))
     throw new SkeinError(
       'RUN_LIVE',
-      `run ${shortId} has not ended yet; only finished runs are run again`,
+      `run ${shortId} has not finished yet; only finished runs can be rerun`,
     );
   const spec = await api.spec(runId);
   const pipeline = await textOfRun(spec, blobs);
   if (pipeline === undefined)
     throw new SkeinError(
       'RUN_SPEC_GONE',
-      `run ${shortId} cannot get other parameters: the text of its pipeline is not kept`,
+      `run ${shortId} cannot be rerun with different parameters: its pipeline file was not stored`,
     );
   const { priority, parallelMax } = runPolicy(spec);
   const body = {

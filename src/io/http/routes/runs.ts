@@ -34,7 +34,7 @@ const cancelledSchema = z
 
 const removedSchema = z.union([
   runView.runSummarySchema,
-  z.strictObject({ runId: z.string() }).meta({ description: 'The answer to a repeated request' }),
+  z.strictObject({ runId: z.string() }).meta({ description: 'The response to a repeated request' }),
 ]);
 
 interface RunRoutesInit {
@@ -56,7 +56,7 @@ export function runRoutes(app: FastifyInstance, init: RunRoutesInit): void {
     app,
     'GET',
     '/api/v1/runs',
-    { summary: 'Runs, newest first', query: runsQuerySchema, answer: runListSchema },
+    { summary: 'List runs, newest first', query: runsQuerySchema, answer: runListSchema },
     ({ query }) => listRuns(api, query),
   );
   route(
@@ -64,7 +64,7 @@ export function runRoutes(app: FastifyInstance, init: RunRoutesInit): void {
     'GET',
     '/api/v1/runs/:run',
     {
-      summary: 'One run with its modules, by id or unique prefix',
+      summary: 'Get a run with its modules',
       query: runQuerySchema,
       answer: runView.runViewSchema,
     },
@@ -76,7 +76,7 @@ export function runRoutes(app: FastifyInstance, init: RunRoutesInit): void {
     app,
     'DELETE',
     '/api/v1/runs/:run',
-    { summary: 'Forget a finished run on all nodes', headers: keyHeader, answer: removedSchema },
+    { summary: 'Delete a finished run from all nodes', headers: keyHeader, answer: removedSchema },
     async ({ params: { run }, headers }) => {
       const removed = await api.remove(run, keyOf(headers));
       return 'phase' in removed ? runView.presentSummary(removed) : removed;
@@ -102,7 +102,8 @@ function runVerbs(app: FastifyInstance, { api, again }: RunRoutesInit): void {
   verb(
     'pause',
     {
-      summary: 'Execute nothing new of a run; what is under way goes on',
+      summary: 'Pause a run',
+      description: 'Running modules continue.',
       headers: keyHeader,
       body: reasonBodySchema,
       answer: queue.runPausedSchema,
@@ -119,7 +120,7 @@ function runVerbs(app: FastifyInstance, { api, again }: RunRoutesInit): void {
   verb(
     'rerun',
     {
-      summary: 'Run a finished run once more, as a new run',
+      summary: 'Rerun a finished run as a new run',
       headers: keyHeader,
       body: rerunBodySchema,
       answer: runView.acceptedSchema,
@@ -132,7 +133,7 @@ function runVerbs(app: FastifyInstance, { api, again }: RunRoutesInit): void {
       if (options.failedOnly === true || (options.modules ?? []).length > 0)
         throw new SkeinError(
           'REQUEST_INVALID',
-          'With other parameters nothing of the run can be taken over: give `params` alone',
+          '`params` cannot be combined with `failedOnly` or `modules`, because no results can be reused with different parameters',
         );
       return accepted(reply, await api.submit(await again(run, params), keyOf(headers)));
     },
@@ -146,7 +147,9 @@ function detailRoutes(app: FastifyInstance, api: NodeApi): void {
     'GET',
     '/api/v1/runs/:run/table',
     {
-      summary: 'All modules of a run as columns, and the first failures with their last words',
+      summary: 'Get all modules of a run in columnar form',
+      description:
+        'About a tenth of the size of the full run. Includes the first failures with the end of their logs.',
       query: runQuerySchema,
       answer: runView.runTableSchema,
     },
@@ -158,7 +161,7 @@ function detailRoutes(app: FastifyInstance, api: NodeApi): void {
     'GET',
     '/api/v1/runs/:run/modules/:module',
     {
-      summary: 'One module of a run, by name or unique beginning of it',
+      summary: 'Get a module',
       query: runQuerySchema,
       answer: runView.moduleSchema,
     },
@@ -170,7 +173,9 @@ function detailRoutes(app: FastifyInstance, api: NodeApi): void {
     'GET',
     '/api/v1/runs/:run/modules/:module/executions',
     {
-      summary: 'When each execution of a module was under way, where, and how it ended',
+      summary: 'List the executions of a module',
+      description:
+        "Includes retries, executions lost with their node, and hedged executions. The last eight are retained in addition to the one that counts. Times use the cluster's clock.",
       answer: runView.moduleExecutionsSchema,
     },
     async ({ params: { run, module } }) =>
@@ -180,7 +185,11 @@ function detailRoutes(app: FastifyInstance, api: NodeApi): void {
     app,
     'GET',
     '/api/v1/runs/:run/modules',
-    { summary: 'The modules of a run', query: runQuerySchema, answer: runView.moduleListSchema },
+    {
+      summary: 'List the modules of a run',
+      query: runQuerySchema,
+      answer: runView.moduleListSchema,
+    },
     async ({ params: { run }, query: { consistency = 'local' } }, reply) =>
       sendLarge(reply, runView.shownModules(await api.run(run, { consistency }))),
   );
@@ -189,7 +198,7 @@ function detailRoutes(app: FastifyInstance, api: NodeApi): void {
     'GET',
     '/api/v1/runs/:run/explain',
     {
-      summary: 'Why the ready modules of a run are not running',
+      summary: 'Explain why the ready modules of a run are not running',
       answer: queue.runExplanationSchema,
     },
     async ({ params: { run } }) => queue.presentRunExplanation(await api.explainRun(run)),
@@ -199,7 +208,7 @@ function detailRoutes(app: FastifyInstance, api: NodeApi): void {
     'GET',
     '/api/v1/runs/:run/progress',
     {
-      summary: 'How far the modules that run say they are, and how long the run may still take',
+      summary: 'Show the progress and estimated remaining time of a run',
       answer: eventView.runProgressSchema,
     },
     async ({ params: { run } }) => eventView.presentProgress(await api.progress(run)),
@@ -209,7 +218,7 @@ function detailRoutes(app: FastifyInstance, api: NodeApi): void {
     'GET',
     '/api/v1/runs/:run/modules/:module/explain',
     {
-      summary: 'Why a module is not running, for every node; by name or unique beginning of it',
+      summary: 'Explain why a module is not running, node by node',
       answer: queue.moduleExplanationSchema,
     },
     async ({ params: { run, module } }) =>
@@ -230,7 +239,9 @@ function eventRoutes(app: FastifyInstance, api: NodeApi, streams: RunStreams): v
     '/api/v1/runs/:run/events',
     {
       ...events,
-      summary: 'Events of a run; ends with `final` and the whole run, or its summary',
+      summary: 'Stream the events of a run',
+      description:
+        'Sends `run` (queued, paused, resumed, next in its `concurrency` group, finished), `module` and `copy` (a hedged execution started, or one of the two ended). The stream ends with `final`.',
       query: runEventsQuerySchema,
     },
     async ({ params: { run }, query, headers }, reply) => {
@@ -244,7 +255,9 @@ function eventRoutes(app: FastifyInstance, api: NodeApi, streams: RunStreams): v
     '/api/v1/events',
     {
       ...events,
-      summary: 'Events of all runs; with `cluster` also those of nodes, leader, voters and queue',
+      summary: 'Stream the events of all runs',
+      description:
+        'With `cluster=true` it also sends `node` (`change` is `came`, `left`, `lost`, `drained` or `undrained`), `cell` (`leads` or `voters`) and `queue` (`paused` or `resumed`), which are replayed after `Last-Event-ID`. It also sends `status` (the cluster status) and `nodes` (new or changed `nodes`, and the IDs of those that are `gone`), at the start and on every change, without an ID; and a comment every second.',
       query: allEventsQuerySchema,
     },
     ({ query, headers }, reply) => {
@@ -264,7 +277,7 @@ async function listRuns(
   if (byName && cursor !== undefined)
     throw new SkeinError(
       'REQUEST_INVALID',
-      'group and cursor do not go together: groups come at once, as many as limit allows',
+      'group cannot be combined with cursor: groups are returned in one page, up to limit',
     );
   const found = await api.runList({
     limit,

@@ -24,7 +24,12 @@ export function specRoutes(app: FastifyInstance, api: NodeApi, blobs: NodeBlobs)
     app,
     'GET',
     '/api/v1/runs/:run/spec',
-    { summary: 'What a run was submitted as, compiled', answer: runSpecSchema },
+    {
+      summary: 'Get the compiled specification of a run',
+      description:
+        'The result can be submitted as `spec`. Fails with 410 if the run finished too long ago.',
+      answer: runSpecSchema,
+    },
     async ({ params: { run } }, reply) => sendLarge(reply, await api.spec(run)),
   );
   route(
@@ -32,7 +37,9 @@ export function specRoutes(app: FastifyInstance, api: NodeApi, blobs: NodeBlobs)
     'GET',
     '/api/v1/runs/:run/pipeline',
     {
-      summary: 'The pipeline file that a run was made of, with the parameters that it got',
+      summary: 'Get the pipeline file and parameters of a run',
+      description:
+        'The file is returned as written, without evaluating expressions. The source of a TypeScript pipeline is not stored.',
       answer: runPipelineSchema,
     },
     async ({ params: { run } }, reply): Promise<RunPipelineJson> => {
@@ -53,7 +60,7 @@ export function specRoutes(app: FastifyInstance, api: NodeApi, blobs: NodeBlobs)
     'GET',
     '/api/v1/runs/:run/modules/:module/spec',
     {
-      summary: 'What a module was told: its command, its variables and their values, its inputs',
+      summary: "Get a module's command, environment variables and inputs",
       answer: moduleToldSchema,
     },
     async ({ params: { run, module: name } }): Promise<ModuleToldJson> => {

@@ -48,6 +48,8 @@ export function submitRoutes(scope: FastifyInstance, init: SubmitRoutesInit): vo
     '/api/v1/runs',
     {
       summary: 'Submit a run',
+      description:
+        "The body is a compiled run (`spec`, which `skein run` sends) or the text of a pipeline file. A pipeline with `uses: ./file.ts` or `source` needs the sender's files, so submit it with `skein run` or set `from`. The run is accepted once a majority of the voters has it on disk. `Location` points to the run.",
       headers: keyHeader,
       body: submitBodySchema,
       readsBody: true,
@@ -67,8 +69,9 @@ export function submitRoutes(scope: FastifyInstance, init: SubmitRoutesInit): vo
     'POST',
     '/api/v1/pipelines::check',
     {
-      summary:
-        'What is wrong with a pipeline, what it asks for and who could take it; runs nothing',
+      summary: 'Validate a pipeline without running it',
+      description:
+        'Returns 200 for valid and invalid pipelines, with the problems, the parameters and the predicted placement (for up to 2,000 modules). Parameters do not need values yet.',
       body: pipelineBodySchema,
       readsBody: true,
       answer: pipelineCheckSchema,

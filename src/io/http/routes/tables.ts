@@ -17,7 +17,7 @@ const tableListSchema = z
       z.strictObject({
         name: z.string(),
         kind: z.enum(['flag', 'object']),
-        key: z.string().meta({ description: 'What a key names' }),
+        key: z.string().meta({ description: 'What a key identifies' }),
         keysMax: count,
         schema: json.meta({ description: 'The JSON Schema of a value' }),
       }),
@@ -44,7 +44,8 @@ const rowListSchema = z
 
 const rowQuerySchema = z.strictObject({
   row: z.string().min(1).exactOptional().meta({
-    description: 'The id of one row, for a key that has several since a merge',
+    description:
+      'Limits the write to the row with this ID. A key has several rows if both sides of a partition created it',
   }),
 });
 
@@ -57,7 +58,12 @@ export function tableRoutes(app: FastifyInstance, api: NodeApi): void {
     app,
     'GET',
     '/api/v1/tables',
-    { summary: 'List the replicated tables and their schemas', answer: tableListSchema },
+    {
+      summary: 'List the replicated tables and their schemas',
+      description:
+        'Replicated tables hold cluster-wide state that survives takeovers and merges. `drains` has the value `{}` under the full ID of each drained node. `pauses` has `{"reason": "…"}` under the key `queue` while the queue is paused. Row operations fail with 503 `VERSION_MISMATCH` until all members support tables.',
+      answer: tableListSchema,
+    },
     () => ({
       count: tableNames.length,
       tables: tableNames.map((name) => {
@@ -72,7 +78,12 @@ export function tableRoutes(app: FastifyInstance, api: NodeApi): void {
     app,
     'GET',
     '/api/v1/tables/:table',
-    { ...read, summary: 'List the rows of a table' },
+    {
+      ...read,
+      summary: 'List the rows of a table',
+      description:
+        'Rows are sorted by key. Reads from the leader unless `consistency=local` is set.',
+    },
     async ({ params: { table }, query: { consistency = 'strong' } }) =>
       presentRows(await api.listRows(table, { consistency })),
   );
@@ -80,7 +91,11 @@ export function tableRoutes(app: FastifyInstance, api: NodeApi): void {
     app,
     'GET',
     '/api/v1/tables/:table/:key',
-    { ...read, summary: 'Get the rows of one key' },
+    {
+      ...read,
+      summary: 'Get the rows of one key',
+      description: 'Fails with 404 if the key has no rows.',
+    },
     async ({ params: { table, key }, query: { consistency = 'strong' } }) => {
       const rows = await api.getRows(table, key, { consistency });
       if (rows.length > 0) return presentRows(rows);
@@ -95,7 +110,13 @@ export function tableRoutes(app: FastifyInstance, api: NodeApi): void {
     app,
     'PUT',
     '/api/v1/tables/:table/:key',
-    { ...write, summary: 'Create or update a row', body: rowBodySchema },
+    {
+      ...write,
+      summary: 'Create or update a row',
+      description:
+        'In a table of kind `flag`, an existing key keeps its first value. An unknown table, or an unknown node in `drains`, is 404. An invalid key or value is 400.',
+      body: rowBodySchema,
+    },
     async ({ params: { table, key }, query, headers, body }) => {
       const rows = await api.putRow(table, key, body.value, { ...query, ...keyOf(headers) });
       return withWarning(api, presentRows(rows));
@@ -105,7 +126,11 @@ export function tableRoutes(app: FastifyInstance, api: NodeApi): void {
     app,
     'DELETE',
     '/api/v1/tables/:table/:key',
-    { ...write, summary: 'Delete the rows of a key' },
+    {
+      ...write,
+      summary: 'Delete the rows of a key',
+      description: 'Also succeeds if the key has no rows.',
+    },
     async ({ params: { table, key }, query, headers }) => {
       const rows = await api.deleteRows(table, key, { ...query, ...keyOf(headers) });
       return withWarning(api, presentRows(rows));

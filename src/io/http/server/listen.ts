@@ -94,13 +94,13 @@ async function bindTcp(server: Server, host: string, wanted: PortOption): Promis
         { cause: error },
       );
     if (tries === 1) {
-      const why = error.code === 'EACCES' ? 'this user may not use it' : 'another process uses it';
+      const why = error.code === 'EACCES' ? 'permission denied' : 'another process is using it';
       throw new SkeinError(
         'OPTION_INVALID',
         `--http-port ${port} cannot be used: ${why}`,
         {
           option: 'http-port',
-          hint: 'Choose another port, or leave the option out to take the next free one.',
+          hint: 'Choose another port, or omit the option to use the next free one.',
         },
         { cause: error },
       );

@@ -7,14 +7,20 @@ import { problemSchema } from '../views/common.ts';
 type Schema = Readonly<Record<string, unknown>>;
 
 /** What may stand for each parameter of a path. */
-const examples: Readonly<Record<string, string>> = {
-  cid: CID_EXAMPLE,
-  key: 'queue',
-  module: 'encode[3]',
-  node: 'anser',
-  run: 'ab3d',
-  table: 'pauses',
-  upload: 'film-2026-03-01',
+const pathParameters: Readonly<Record<string, Schema>> = {
+  cid: { description: 'Content identifier of a blob', example: CID_EXAMPLE },
+  key: { description: 'Key of a row', example: 'queue' },
+  module: { description: 'Name of a module, or a unique prefix of it', example: 'encode[3]' },
+  node: {
+    description: 'Name or ID of a node, a unique prefix of either, or a unique suffix of the ID',
+    example: 'anser',
+  },
+  run: { description: 'ID of a run, a unique prefix of it, or `latest`', example: 'ab3d' },
+  table: { description: 'Name of a replicated table', example: 'pauses' },
+  upload: {
+    description: 'Name that the client gave to a resumable upload',
+    example: 'film-2026-03-01',
+  },
 };
 
 export function openApiDocument(version: string, operations: readonly DeclaredOperation[]): Schema {
@@ -30,7 +36,7 @@ export function openApiDocument(version: string, operations: readonly DeclaredOp
       title: 'Skein',
       version,
       description:
-        'Any node answers any request. Errors are application/problem+json (RFC 9457) with a `code`.',
+        'Any node can serve any request. Errors are application/problem+json (RFC 9457) with a `code`.',
     },
     paths,
     components: {
@@ -39,7 +45,8 @@ export function openApiDocument(version: string, operations: readonly DeclaredOp
         token: {
           type: 'http',
           scheme: 'bearer',
-          description: 'Only over TCP and only when SKEIN_HTTP_TOKEN is set',
+          description:
+            'Required over TCP. Local programs of the user who runs the node are exempt, unless SKEIN_HTTP_TOKEN is set',
         },
       },
     },
@@ -58,7 +65,7 @@ function describe(
       name,
       in: 'path',
       required: true,
-      example: examples[name],
+      ...pathParameters[name],
       schema: { type: 'string' },
     })),
     ...Object.entries(query?.shape ?? {}).map(([name, schema]) => ({
@@ -75,6 +82,7 @@ function describe(
   const content = contentOf(answer, schemaOf);
   return {
     summary: operation.summary,
+    ...(operation.description === undefined ? {} : { description: operation.description }),
     operationId: `${method.toLowerCase()}${path.replaceAll(/[^A-Za-z0-9]+(\w)?/g, (_all, letter: string | undefined) => (letter ?? '').toUpperCase())}`,
     ...(parameters.length === 0 ? {} : { parameters }),
     ...(body === undefined ? {} : { requestBody: { content: contentOf(body, schemaOf) } }),

@@ -63,7 +63,7 @@ export function problemOf(error: unknown): Problem {
     type: 'about:blank',
     title: 'Internal error',
     status: 500,
-    detail: 'Something failed inside the node; its log has the details.',
+    detail: 'The node hit an internal error. See its log for details.',
   };
 }
 
@@ -110,7 +110,7 @@ export function checked<T extends z.ZodType>(schema: T, value: unknown, what: st
   const more = places.length > 1 ? ` (and ${places.length - 1} more)` : '';
   throw new SkeinError(
     'REQUEST_INVALID',
-    `${what} does not fit: ${first?.path ?? '$'}: ${first?.message ?? 'invalid'}${more}`,
+    `${what} is invalid: ${first?.path ?? '$'}: ${first?.message ?? 'invalid'}${more}`,
     { problems: places },
   );
 }

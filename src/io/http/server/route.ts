@@ -10,6 +10,8 @@ import { checked } from './problem.ts';
 
 export interface Operation {
   readonly summary: string;
+  /** Details that the summary and the schemas do not cover, in Markdown. */
+  readonly description?: string;
   readonly query?: z.ZodObject;
   readonly headers?: Readonly<Record<string, z.ZodType>>;
   /** What the request must bring: JSON that fits this schema, or the `bytes` of a file. */
@@ -133,7 +135,7 @@ function splitVerb(target: string, known: readonly string[]): { readonly verb: s
   if (colon !== -1 && known.includes(verb)) return { verb };
   throw new SkeinError(
     'REQUEST_INVALID',
-    `POST here needs a verb: ${known.map((one) => `…:${one}`).join(', ')}`,
+    `A POST to this path must end with one of these actions: ${known.map((one) => `…:${one}`).join(', ')}`,
     { status: 404 },
   );
 }

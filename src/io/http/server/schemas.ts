@@ -44,19 +44,23 @@ const name = z
   .string()
   .min(1)
   .max(pipeline.NAME_LENGTH_MAX)
-  .regex(printable, 'no control characters')
-  .refine(wellFormed, 'whole characters');
-const key = z.string().min(1).max(NAME_LENGTH_MAX).refine(wellFormed, 'whole characters');
+  .regex(printable, 'must not contain control characters')
+  .refine(wellFormed, 'must be well-formed Unicode');
+const key = z
+  .string()
+  .min(1)
+  .max(NAME_LENGTH_MAX)
+  .refine(wellFormed, 'must be well-formed Unicode');
 const text = (bytesMax: number): z.ZodString =>
   z
     .string()
-    .refine(wellFormed, 'whole characters')
-    .refine((value) => Buffer.byteLength(value) <= bytesMax, `at most ${bytesMax} bytes`);
+    .refine(wellFormed, 'must be well-formed Unicode')
+    .refine((value) => Buffer.byteLength(value) <= bytesMax, `must be at most ${bytesMax} bytes`);
 
 const json = z
   .custom<Json>(
     (value) => isJson(value, JSON_DEPTH_MAX),
-    `a JSON value nested at most ${JSON_DEPTH_MAX} deep`,
+    `must be a JSON value nested at most ${JSON_DEPTH_MAX} levels deep`,
   )
   .meta({ description: 'Any JSON value' });
 const env = record(text(pipeline.VALUE_BYTES_MAX), pipeline.ENV_MAX);
@@ -75,7 +79,7 @@ const action = z.discriminatedUnion('type', [
       .string()
       .regex(
         /^([0-9a-f]{64}|b[a-z2-7]{10,99})$/,
-        'the sha256 of a bundle in hex, or the name of its blob',
+        'must be the SHA-256 of a bundle in hex, or the CID of its blob',
       ),
     export: key,
     sourceName: text(1024),
@@ -86,13 +90,19 @@ const action = z.discriminatedUnion('type', [
 const priority = z.int().min(PRIORITY_MIN).max(PRIORITY_MAX);
 
 /** Also a folder in the work folder of the module. */
-const variable = key.regex(variablePattern, 'letters, digits and _, not a digit first');
+const variable = key.regex(
+  variablePattern,
+  'must consist of letters, digits and _, and not start with a digit',
+);
 
 const checkpoint = z.strictObject({
   folder: z
     .string()
     .min(1)
-    .refine((folder) => folderFault(folder) === '', 'a folder below the work folder'),
+    .refine(
+      (folder) => folderFault(folder) === '',
+      'must be a directory inside the working directory',
+    ),
   everyMs: z.int().min(CHECKPOINT_EVERY_MS_MIN).max(CHECKPOINT_EVERY_MS_MAX),
 });
 
@@ -108,8 +118,15 @@ const moduleFiles = z.strictObject({
   outputs: z
     .array(
       z.strictObject({
-        name: key.regex(outputPattern, 'letters, digits, _ and -, not a digit first'),
-        pattern: z.string().min(1).max(PATTERN_LENGTH_MAX).refine(wellFormed, 'whole characters'),
+        name: key.regex(
+          outputPattern,
+          'must consist of letters, digits, _ and -, and not start with a digit',
+        ),
+        pattern: z
+          .string()
+          .min(1)
+          .max(PATTERN_LENGTH_MAX)
+          .refine(wellFormed, 'must be well-formed Unicode'),
         optional: z.boolean().optional(),
       }),
     )
@@ -133,16 +150,19 @@ const bundleBlob = z
     kind: z.literal('file'),
     cid: z.custom<Cid>(
       (value) => typeof value === 'string' && readCid(value) !== undefined,
-      'the name of a blob',
+      'must be the CID of a blob',
     ),
     name: key,
     size: z.int().min(0).max(pipeline.BUNDLE_BYTES_MAX),
     count: z.literal(1),
   })
-  .refine((blob) => filesOfParam({ blob }, 'blob') !== undefined, 'a file with the name of one')
+  .refine(
+    (blob) => filesOfParam({ blob }, 'blob') !== undefined,
+    'must refer to a single file with a valid file name',
+  )
   .meta({
     description:
-      'A bundle that was put as a blob before (POST /api/v1/blobs); it goes by the name of the blob',
+      'A bundle that was uploaded with POST /api/v1/blobs. Its key must be the CID of the blob',
   });
 
 const rest = fieldSchemas(runRest, json) as {
@@ -168,7 +188,7 @@ export const runSpecSchema = z
   })
   .meta({
     id: 'RunSpec',
-    description: 'A compiled run: `skein run` makes it from a pipeline file.',
+    description: 'A compiled run, which `skein run` creates from a pipeline file',
   });
 
 /** What documentation shows as the name of a blob. */
@@ -180,25 +200,27 @@ export const pipelineBodySchema = z
   .strictObject({
     pipeline: z.string().min(1).max(pipeline.PIPELINE_FILE_BYTES_MAX).meta({
       description:
-        'A pipeline file, YAML or JSON; without `uses: ./file`, since the file is not here',
+        'Text of a pipeline file, in YAML or JSON. It can refer to local files (`uses: ./file`) only if `from` is set',
     }),
     file: z
       .string()
       .min(1)
       .max(1024)
       .optional()
-      .meta({ description: 'Name of the file, for messages' }),
+      .meta({ description: 'File name to show in error messages' }),
     params: record(json, pipeline.PARAMS_MAX).optional(),
     from: z.string().min(1).max(100).optional().meta({
-      description: 'An earlier run: what lay beside its pipeline lies beside this one',
+      description: 'An earlier run whose source files this pipeline reuses',
     }),
-    priority: priority.optional().meta({ description: 'In place of what the file says' }),
+    priority: priority
+      .optional()
+      .meta({ description: 'Overrides the priority in the pipeline file' }),
     maxParallel: z
       .int()
       .min(0)
       .max(PARALLEL_MAX)
       .optional()
-      .meta({ description: 'In place of what the file says; 0 = as many as there is room for' }),
+      .meta({ description: 'Overrides the limit in the pipeline file; 0 means no limit' }),
   })
   .meta({ examples: [textExample] });
 
@@ -208,14 +230,19 @@ export const submitBodySchema = z
 
 export const reasonBodySchema = z
   .strictObject({
-    reason: z.string().max(1024).regex(printable, 'no control characters').optional(),
+    reason: z.string().max(1024).regex(printable, 'must not contain control characters').optional(),
   })
   .nullish()
   .meta({ examples: [{ reason: 'the disk is being replaced' }] });
 
 export const vouchBodySchema = z
   .strictObject({
-    by: z.string().max(240).regex(printable, 'no control characters').optional(),
+    by: z
+      .string()
+      .max(240)
+      .regex(printable, 'must not contain control characters')
+      .optional()
+      .meta({ description: 'Name of the person who confirmed that the node is off' }),
   })
   .nullish()
   .meta({ examples: [{ by: 'anna' }] });
@@ -225,14 +252,13 @@ export const rerunBodySchema = z
     failedOnly: z
       .boolean()
       .exactOptional()
-      .meta({ description: 'What succeeded is taken over and not executed' }),
+      .meta({ description: 'Reuse the results of the modules that succeeded' }),
     modules: z.array(key).max(RERUN_MODULES_MAX).exactOptional().meta({
-      description:
-        'The same, but these modules and all that need them are executed whether they succeeded or not',
+      description: 'Like `failedOnly`, but also rerun these modules and their dependents',
     }),
     params: record(json, pipeline.PARAMS_MAX).exactOptional().meta({
       description:
-        'In place of those of the run; not together with the others, since nothing of the run would stand',
+        'Rerun everything with these parameter values. Cannot be combined with the other fields',
     }),
   })
   .nullish()
@@ -244,13 +270,15 @@ export const fetchBodySchema = z
   .meta({ examples: [{ waitMs: 5000 }] });
 
 export const gcBodySchema = z
-  .strictObject({ dryRun: z.boolean().exactOptional() })
+  .strictObject({
+    dryRun: z.boolean().exactOptional().meta({ description: 'Only list what would be deleted' }),
+  })
   .nullish()
   .meta({ examples: [{ dryRun: true }] });
 
 export const filesQuerySchema = z.strictObject({
   details: z.string().exactOptional().meta({
-    description: 'The blob with what else is known of them, as `files` of a module names it',
+    description: "CID of the blob with the files' metadata, from `details` in a module's `files`",
   }),
 });
 export const contentQuerySchema = z.strictObject({
@@ -258,27 +286,30 @@ export const contentQuerySchema = z.strictObject({
     .string()
     .max(NAME_LENGTH_MAX)
     // oxlint-disable-next-line no-control-regex -- a control character in a name would garble terminals and logs
-    .regex(/^[^\u0000-\u001f\u007f]*$/, 'without control characters')
+    .regex(/^[^\u0000-\u001f\u007f]*$/, 'must not contain control characters')
     .optional()
-    .meta({ description: 'Under which a browser saves it' }),
-  as: z.literal('zip').optional().meta({ description: 'The files that the blob lists, as one' }),
+    .meta({ description: 'File name for the download' }),
+  as: z
+    .literal('zip')
+    .optional()
+    .meta({ description: 'Download the files of a file list as one archive' }),
   details: z.string().optional().meta({
     description:
-      'With `as`: the blob with what else is known of them, as `files` of a module names it',
+      "With `as`: CID of the blob with the files' metadata, from `details` in a module's `files`",
   }),
 });
 export const runFilesQuerySchema = z.strictObject({
-  module: z.string().optional().meta({ description: 'Only those of one module' }),
+  module: z.string().optional().meta({ description: 'Include only the artifacts of this module' }),
 });
 export const uploadKeySchema = z
   .string()
-  .regex(/^[A-Za-z0-9_-]{8,64}$/, '8 to 64 letters, digits, - and _');
+  .regex(/^[A-Za-z0-9_-]{8,64}$/, 'must be 8 to 64 letters, digits, - and _');
 
 export const uploadQuerySchema = z
   .strictObject({
     upload: uploadKeySchema.optional().meta({
       description:
-        'A name of your own for this upload: when the connection breaks, GET /api/v1/uploads/NAME says how much has come',
+        'A name of your choice that makes the upload resumable. After an interruption, GET /api/v1/uploads/NAME returns the offset to resume from',
     }),
     offset: z.coerce
       .number()
@@ -286,16 +317,20 @@ export const uploadQuerySchema = z
       .min(0)
       .max(Number.MAX_SAFE_INTEGER)
       .default(0)
-      .meta({ description: 'Where in the file the body begins: what has come before' }),
+      .meta({ description: 'Position in the file at which the body starts' }),
   })
   .refine(({ upload, offset }) => upload !== undefined || offset === 0, {
     path: ['offset'],
-    message: 'only with upload',
+    message: 'requires the upload parameter',
   });
 
 export const readBodySchema = z
   .strictObject({
-    cids: z.array(z.string().max(CID_LENGTH_MAX)).min(1).max(PACK_FILES_MAX),
+    cids: z
+      .array(z.string().max(CID_LENGTH_MAX))
+      .min(1)
+      .max(PACK_FILES_MAX)
+      .meta({ description: `At most ${PACK_FILES_MAX}` }),
   })
   .meta({ examples: [{ cids: [CID_EXAMPLE] }] });
 
@@ -308,7 +343,7 @@ export const listBodySchema = z
             .string()
             .min(1)
             .max(PATH_LENGTH_MAX)
-            .meta({ description: 'Relative, with / between its parts' }),
+            .meta({ description: 'Relative path with / as the separator' }),
           cid: z.string().max(CID_LENGTH_MAX),
           executable: z.boolean().default(false),
         }),
@@ -318,59 +353,78 @@ export const listBodySchema = z
   .meta({ examples: [{ files: [{ path: 'a/one.jpg', cid: CID_EXAMPLE }] }] });
 
 export const blobsQuerySchema = z.strictObject({
-  standing: z.enum(['true', 'false']).default('false'),
+  standing: z
+    .enum(['true', 'false'])
+    .default('false')
+    .meta({ description: 'Also report why each blob is retained' }),
 });
 
+const consistencySchema = z
+  .enum(['local', 'strong'])
+  .optional()
+  .meta({ description: '`strong` reads from the leader; `local` may be stale' });
+
 export const runsQuerySchema = z.strictObject({
-  limit: z.coerce.number().int().min(1).max(PAGE_LIMIT_MAX).default(PAGE_LIMIT_DEFAULT),
-  cursor: z.string().min(1).max(NAME_LENGTH_MAX).optional(),
+  limit: z.coerce
+    .number()
+    .int()
+    .min(1)
+    .max(PAGE_LIMIT_MAX)
+    .default(PAGE_LIMIT_DEFAULT)
+    .meta({ description: `Runs per page, at most ${PAGE_LIMIT_MAX}` }),
+  cursor: z
+    .string()
+    .min(1)
+    .max(NAME_LENGTH_MAX)
+    .optional()
+    .meta({ description: '`nextCursor` of the previous page' }),
   phase: z.enum(['queued', 'running', 'paused', 'succeeded', 'failed', 'cancelled']).optional(),
   name: z
     .string()
     .min(1)
     .max(NAME_LENGTH_MAX)
     .optional()
-    .meta({ description: 'Of the pipeline; * stands for any characters' }),
+    .meta({ description: 'Pipeline name; `*` matches any characters' }),
   find: z
     .string()
     .min(1)
     .max(NAME_LENGTH_MAX)
     .optional()
-    .meta({ description: 'A part of the name, in upper or lower case, or the beginning of an id' }),
+    .meta({ description: 'Part of the name (case-insensitive), or a prefix of the run ID' }),
   since: z.iso
     .datetime({ offset: true })
     .optional()
-    .meta({ description: 'Only those submitted at this time or later' }),
+    .meta({ description: 'Only runs submitted at or after this time' }),
   group: z.literal('name').optional().meta({
-    description: 'Gives `groups`, one for each pipeline with its newest runs, in place of `runs`',
+    description: 'Return `groups`, one per pipeline with its newest runs, instead of `runs`',
   }),
   status: z.enum(['pending', 'running', 'completed', 'failed']).optional(),
-  consistency: z.enum(['local', 'strong']).optional(),
+  consistency: consistencySchema,
 });
 export const runQuerySchema = z.strictObject({
-  consistency: z.enum(['local', 'strong']).optional(),
+  consistency: consistencySchema,
 });
 export const logPositionSchema = z
   .string()
-  .regex(/^(?:0|\d{1,15}\.\d{1,15})$/, 'as the id of an event of this stream');
+  .regex(/^(?:0|\d{1,15}\.\d{1,15})$/, 'must be the ID of an event of this stream');
 const followSchema = z
   .enum(['true', 'false'])
   .optional()
-  .meta({ description: 'Goes on until the module is final' });
+  .meta({ description: 'Keep streaming until the module or run has finished' });
 const tailSchema = z.coerce
   .number()
   .int()
   .min(0)
   .max(LOG_TAIL_LINES_MAX)
   .optional()
-  .meta({ description: 'Of what is there already only the last lines, at most 1 MiB' });
+  .meta({ description: 'Start with only the last N lines, at most 1 MiB' });
 const attemptSchema = z.coerce
   .number()
   .int()
   .min(1)
   .max(RETRY_ATTEMPTS_MAX)
   .optional()
-  .meta({ description: 'Only this attempt' });
+  .meta({ description: 'Include only this attempt' });
 export const logQuerySchema = z
   .strictObject({
     attempt: attemptSchema,
@@ -378,19 +432,19 @@ export const logQuerySchema = z
     tail: tailSchema,
     after: logPositionSchema
       .optional()
-      .meta({ description: 'As Last-Event-ID, for those that cannot set a header' }),
+      .meta({ description: 'Start at this log position; the same as `Last-Event-ID`' }),
     before: logPositionSchema
       .optional()
-      .meta({ description: 'Nothing from there on; not with follow' }),
+      .meta({ description: 'Stop at this log position. Cannot be combined with `follow`' }),
   })
   .refine(
     ({ follow, before }) => follow !== 'true' || before === undefined,
-    'before and follow exclude each other',
+    'before cannot be combined with follow',
   );
 export const runLogQuerySchema = z.strictObject({
   follow: followSchema,
   tail: tailSchema.meta({
-    description: 'Of what each module has printed already only the last lines, at most 1 MiB',
+    description: 'Start with only the last N lines of each module, at most 1 MiB',
   }),
 });
 export const logHitsQuerySchema = z.strictObject({
@@ -399,31 +453,46 @@ export const logHitsQuerySchema = z.strictObject({
     .min(1)
     .max(LOG_TEXT_LENGTH_MAX)
     // oxlint-disable-next-line no-control-regex -- these are what it is about
-    .regex(/^[^\u0000-\u0008\n-\u001f]*$/, 'a part of one line')
-    .meta({ description: 'In upper or lower case' }),
+    .regex(/^[^\u0000-\u0008\n-\u001f]*$/, 'must be a single line without control characters')
+    .meta({ description: 'Required. The text to search for (case-insensitive)' }),
   attempt: attemptSchema,
-  before: logPositionSchema.optional().meta({ description: 'Only in what stands before it' }),
+  before: logPositionSchema
+    .optional()
+    .meta({ description: 'Search only before this log position' }),
 });
 export const eventsQuerySchema = z.strictObject({
-  after: z.coerce.number().int().min(0).max(Number.MAX_SAFE_INTEGER).optional(),
+  after: z.coerce
+    .number()
+    .int()
+    .min(0)
+    .max(Number.MAX_SAFE_INTEGER)
+    .optional()
+    .meta({ description: 'Resume after this event ID; the same as `Last-Event-ID`' }),
 });
 export const allEventsQuerySchema = eventsQuerySchema.extend({
-  cluster: z.enum(['true', 'false']).optional(),
+  cluster: z.enum(['true', 'false']).optional().meta({ description: 'Include cluster events' }),
 });
 export const runEventsQuerySchema = eventsQuerySchema.extend({
-  final: z.enum(['run', 'summary']).optional(),
+  final: z.enum(['run', 'summary']).optional().meta({
+    description: 'Whether the `final` event holds the whole run (default) or omits the modules',
+  }),
 });
-export const readyQuerySchema = z.looseObject({ verbose: z.string().optional() });
+export const readyQuerySchema = z.looseObject({
+  verbose: z.string().optional().meta({ description: 'List the individual checks' }),
+});
 export const sequenceSchema = z.coerce.number().int().min(0).max(Number.MAX_SAFE_INTEGER);
 /** Quoted, as the draft of the IETF has it, or not: it is the same key. */
 export const requestKeySchema = z
   .string()
-  .regex(/^("?)[A-Za-z0-9._:-]{1,128}\1$/, '1 to 128 letters, digits and . _ : -');
+  .regex(/^("?)[A-Za-z0-9._:-]{1,128}\1$/, 'must be 1 to 128 letters, digits and . _ : -');
 
 function record<T extends z.ZodType>(value: T, countMax: number): z.ZodRecord<z.ZodString, T> {
   return z
     .record(key, value)
-    .refine((object) => Object.keys(object).length <= countMax, `at most ${countMax} entries`);
+    .refine(
+      (object) => Object.keys(object).length <= countMax,
+      `must have at most ${countMax} entries`,
+    );
 }
 
 /** Iterative, since a body of `[[[[…` must not overflow the stack. */
@@ -459,17 +528,20 @@ function* graphProblems(spec: Pick<RunSpec, 'modules' | 'bundles'>): Generator<G
   let sound = true;
   for (const [name, { cid }] of bundleBlobs(spec.bundles))
     if (name !== cid)
-      yield { path: ['bundles', name], message: `goes by another name than its blob, ${cid}` };
+      yield { path: ['bundles', name], message: `the key must be the CID of its blob, ${cid}` };
   for (const [position, module] of spec.modules.entries()) {
     const earlier = names.get(module.name);
     if (earlier !== undefined)
-      yield { path: ['modules', position, 'name'], message: `module ${earlier} has this name too` };
+      yield {
+        path: ['modules', position, 'name'],
+        message: `duplicate name, also used by module ${earlier}`,
+      };
     names.set(module.name, position);
     const bundle = bundleHashOf(module.action);
     if (bundle !== undefined && !Object.hasOwn(spec.bundles, bundle))
       yield {
         path: ['modules', position, 'action', 'bundle'],
-        message: 'is not among the bundles',
+        message: 'refers to a bundle that is not in `bundles`',
       };
     edges += module.needs.length;
     for (const [i, need] of module.needs.entries()) {
@@ -479,22 +551,25 @@ function* graphProblems(spec: Pick<RunSpec, 'modules' | 'bundles'>): Generator<G
         path: ['modules', position, 'needs', i],
         message:
           need === position
-            ? 'a module cannot need itself'
+            ? 'a module cannot depend on itself'
             : `there is no module at position ${need}`,
       };
     }
     if (new Set(module.needs).size < module.needs.length)
-      yield { path: ['modules', position, 'needs'], message: 'names a module twice' };
+      yield { path: ['modules', position, 'needs'], message: 'lists the same dependency twice' };
   }
   if (edges > pipeline.PIPELINE_NEEDS_MAX)
-    yield { path: ['modules'], message: `at most ${pipeline.PIPELINE_NEEDS_MAX} needs in all` };
+    yield {
+      path: ['modules'],
+      message: `must have at most ${pipeline.PIPELINE_NEEDS_MAX} dependencies in total`,
+    };
   else if (sound) {
     const ordered = new Set(topologicalOrder(spec.modules));
     const stuck = spec.modules.findIndex((_module, position) => !ordered.has(position));
     if (stuck !== -1)
       yield {
         path: ['modules', stuck, 'needs'],
-        message: `module ${JSON.stringify(spec.modules[stuck]?.name)} is part of a cycle, or needs one`,
+        message: `module ${JSON.stringify(spec.modules[stuck]?.name)} is part of a cycle or depends on one`,
       };
   }
 }

@@ -146,7 +146,7 @@ export function buildServer(init: HttpInit): FastifyInstance {
 }
 
 function noJsonSchemas(): never {
-  throw new Error('a route declares what it takes and gives with `route`, in zod');
+  throw new Error('JSON schemas are not supported: declare the route with `route` and zod schemas');
 }
 
 function documentRoute(app: FastifyInstance, version: string, served: Served): void {
@@ -155,7 +155,7 @@ function documentRoute(app: FastifyInstance, version: string, served: Served): v
     app,
     'GET',
     '/api/v1/openapi.json',
-    { summary: 'This document', answer: z.looseObject({ openapi: z.string() }) },
+    { summary: 'Get the OpenAPI 3.1 document', answer: z.looseObject({ openapi: z.string() }) },
     () => (document ??= openApiDocument(version, served.operations)),
   );
 }
@@ -200,7 +200,9 @@ function collectRoutes(app: FastifyInstance): Served {
   const verbs: (readonly DeclaredOperation[])[] = [];
   app.addHook('onRoute', ({ method, url, config }) => {
     if (config?.operations === undefined)
-      throw new TypeError(`${String(method)} ${url} does not say what it does: see route.ts`);
+      throw new TypeError(
+        `${String(method)} ${url} declares no operation: register it with the functions in route.ts`,
+      );
     const pattern = new RegExp(`^${url.replaceAll('.', '\\.').replaceAll(/:[a-z]+/g, '[^/]+')}$`);
     for (const one of [method].flat()) routes.push({ method: one, pattern });
     verbs.push(config.operations);
@@ -219,10 +221,10 @@ function answerProblems(app: FastifyInstance, observer: Observer, routes: readon
     const allowed = routes.filter((route) => route.pattern.test(path)).map((route) => route.method);
     const shown = `${request.method} ${path.slice(0, 200)}`;
     if (allowed.length === 0)
-      throw new SkeinError('REQUEST_INVALID', `There is no ${shown}`, { status: 404 });
+      throw new SkeinError('REQUEST_INVALID', `No such route: ${shown}`, { status: 404 });
     throw new SkeinError(
       'REQUEST_INVALID',
-      `There is no ${shown}; allowed: ${allowed.join(', ')}`,
+      `Method not allowed: ${shown}; allowed: ${allowed.join(', ')}`,
       { status: 405, headers: { allow: allowed.join(', ') } },
     );
   });

@@ -147,7 +147,7 @@ class Upload {
 function tooLarge(bytesMax: number): SkeinError {
   return new SkeinError(
     'REQUEST_TOO_LARGE',
-    `The body is too large: a submission has at most ${sizeText(bytesMax)}`,
+    `The body is too large: a submission can be at most ${sizeText(bytesMax)}`,
     { hint: TOO_LARGE_HINT, headers: closing },
   );
 }

@@ -55,7 +55,7 @@ const open = { config: { isOpen: true, operations: [] } } as const;
 function missing(name: string, hint: string): SkeinError {
   return new SkeinError(
     'REQUEST_INVALID',
-    `The page has no file ${JSON.stringify(name.slice(0, 200))}`,
+    `The web UI has no file ${JSON.stringify(name.slice(0, 200))}`,
     { status: 404, hint },
   );
 }
@@ -111,7 +111,7 @@ export function pageRoutes(
     if (!(await names).has(name)) {
       // It may be new, or was looked for in the middle of an update.
       forget();
-      throw missing(name, 'In a checkout `npm run build` makes the page.');
+      throw missing(name, 'In a source checkout, run `npm run build` to build the web UI.');
     }
     const accepted = request.headers['accept-encoding'] ?? '';
     const [encoding, suffix] = encodings.find(([word]) => accepted.includes(word)) ?? ['', ''];
@@ -122,7 +122,7 @@ export function pageRoutes(
       bytes.catch(forget);
     }
     const sent = await bytes.catch(() => {
-      throw missing(name, 'The package was updated: load the page again.');
+      throw missing(name, 'Skein was updated. Reload the page.');
     });
     if (encoding !== '') reply.header('content-encoding', encoding);
     return reply.type(types[path.extname(name)]!).header('vary', 'accept-encoding').send(sent);

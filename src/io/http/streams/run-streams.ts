@@ -68,7 +68,7 @@ export class RunStreams {
     if (this.#streams.size >= SSE_STREAMS_MAX)
       throw new SkeinError(
         'LIMIT_EXCEEDED',
-        `${SSE_STREAMS_MAX} event streams are open at this node already`,
+        `This node already has the maximum of ${SSE_STREAMS_MAX} open event streams`,
       );
   }
 

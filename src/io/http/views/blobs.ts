@@ -5,7 +5,7 @@ import type { StoredBlob } from '../../../ports/blobs.ts';
 import { count, marks, time, timeText } from './common.ts';
 
 const standing = z.enum(['pinned', 'live', 'kept', 'expired']).nullable().meta({
-  description: 'Why it is here still; null when that was not asked, or the cell did not answer',
+  description: 'Why the blob is retained; null if not requested or if the cluster did not respond',
 });
 const blob = z.strictObject({
   cid: z.string(),
@@ -23,7 +23,7 @@ export const blobPinnedSchema = z
 const victim = z.strictObject({ cid: z.string(), size: count, why: z.enum(['expired', 'quota']) });
 export const blobSweepSchema = z
   .strictObject({ dryRun: z.boolean(), count, bytes: count, parts: count, blobs: z.array(victim) })
-  .meta({ id: 'BlobSweep', description: 'What was removed, or would be' });
+  .meta({ id: 'BlobSweep', description: 'The blobs that were deleted, or would be in a dry run' });
 export const blobProgressSchema = z
   .strictObject({ cid: z.string(), size: count, bytesHere: count, whole: z.boolean() })
   .meta({ id: 'BlobProgress' });
@@ -32,8 +32,10 @@ export const blobStoredSchema = z
   .meta({ id: 'BlobStored' });
 export const uploadStateSchema = z
   .strictObject({
-    received: count,
-    finishing: z.boolean(),
+    received: count.meta({ description: 'Offset at which to resume' }),
+    finishing: z
+      .boolean()
+      .meta({ description: 'All bytes have arrived and are being synced to disk; poll again' }),
     stored: z.strictObject({ cid: z.string(), size: count }).nullable(),
   })
   .meta({ id: 'UploadState' });
@@ -46,7 +48,7 @@ export const blobPackSchema = z
 const link = z
   .string()
   .exactOptional()
-  .meta({ description: 'It is a symbolic link to this path of the same list' });
+  .meta({ description: 'Target of a symbolic link, as a path in the same list' });
 const blobFile = z.strictObject({
   path: z.string(),
   cid: z.string(),
@@ -60,7 +62,10 @@ export const blobFilesSchema = z
   .strictObject({ count, files: z.array(blobFile), folders: z.array(blobFolder).exactOptional() })
   .meta({ id: 'BlobFiles' });
 export const blobVerifiedSchema = z
-  .strictObject({ cid: z.string(), fits: z.boolean() })
+  .strictObject({
+    cid: z.string(),
+    fits: z.boolean().meta({ description: 'Whether the content matches its CID' }),
+  })
   .meta({ id: 'BlobVerified' });
 
 export type BlobListJson = z.infer<typeof blobListSchema>;

@@ -13,7 +13,7 @@ import type {
 import { count, itemTitle, json, pauseSchema, presentPause, time, timeText } from './common.ts';
 
 const trouble = {
-  code: z.string().meta({ description: 'Such as disk-full' }),
+  code: z.string().meta({ description: 'Code of the node condition, such as `disk-full`' }),
   text: z.string(),
   forMs: z.number(),
 };
@@ -28,14 +28,14 @@ export const nodeViewSchema = z
     capabilities: schemaOf(nodeCapabilities, json) as z.ZodType<Capabilities>,
     slotsUsed: z.number(),
     load: z.number(),
-    memoryUsed: count.exactOptional().meta({ description: 'Bytes; missing where it is not known' }),
+    memoryUsed: count.exactOptional().meta({ description: 'In bytes; absent if unknown' }),
     diskFree: count
       .exactOptional()
-      .meta({ description: 'Bytes on the disk of the data directory' }),
+      .meta({ description: 'Free bytes on the disk that holds the data directory' }),
     diskTotal: count.exactOptional(),
     receiveBytesPerSecond: z
       .number()
-      .meta({ description: 'Bytes of blobs a second, measured by what it fetched; 0: not yet' }),
+      .meta({ description: 'Measured speed of blob downloads; 0 if not measured yet' }),
     lastSeenMs: z.number(),
     version: z.string(),
     troubles: z.array(z.strictObject(trouble)).optional(),
@@ -65,15 +65,17 @@ export const nodeWorkSchema = z
 const samples = z.array(z.number().nullable());
 export const nodeHistorySchema = z
   .strictObject({
-    stepMs: z.number().meta({ description: 'Time between two positions; the last one is now' }),
+    stepMs: z
+      .number()
+      .meta({ description: 'Interval between samples (5 s); the last sample is the current one' }),
     load: samples,
     slotsUsed: samples,
-    memoryUsed: samples.meta({ description: 'Bytes' }),
-    diskFree: samples.meta({ description: 'Bytes' }),
+    memoryUsed: samples.meta({ description: 'In bytes' }),
+    diskFree: samples.meta({ description: 'In bytes' }),
   })
   .meta({
     id: 'NodeHistory',
-    description: 'The last ten minutes; null where nothing was heard of the node',
+    description: 'Samples of the last ten minutes; null where the node sent no report',
   });
 
 const span = { from: time, to: time };
@@ -94,8 +96,13 @@ export const activitySchema = z
     ),
     busy: z
       .array(z.strictObject({ node: z.string(), at: time, ms: z.number(), failed: count }))
-      .meta({ description: 'Executions that took less than stepMs, by when they began' }),
-    led: z.array(z.strictObject({ node: z.string(), ...span })),
+      .meta({
+        description:
+          'Totals of the executions shorter than `stepMs`, by start time. Longer ones are in `bars`',
+      }),
+    led: z
+      .array(z.strictObject({ node: z.string(), ...span }))
+      .meta({ description: 'Which node was the leader when' }),
   })
   .meta({ id: 'Activity' });
 
@@ -103,32 +110,40 @@ export const joinSchema = z
   .strictObject({
     commands: z.array(z.string()).meta({
       description:
-        'What starts a node of this cluster on another machine, behind the key that `skein key show` prints; the likeliest first',
+        'Commands that start another node of this cluster, best first. They need the cluster key, which `skein key show` prints',
     }),
   })
   .meta({ id: 'Join' });
 
 const affected = z.strictObject({
   count,
-  modules: z.array(z.string()).meta({ description: 'The first ones, such as ab3d/encode' }),
+  modules: z
+    .array(z.string())
+    .meta({ description: 'The first affected modules, such as `ab3d/encode`' }),
   bytes: count,
 });
 export const nodeLossSchema = z
   .strictObject({
     node: z.string(),
     nodeId: z.string(),
-    summary: z.array(z.string()).meta({ description: 'All of it in sentences' }),
+    summary: z.array(z.string()).meta({ description: 'The prediction as readable sentences' }),
     leads: z.boolean(),
     successors: z
       .array(z.string())
-      .meta({ description: 'Who could lead then; none: no majority is left' }),
-    lossesTolerated: count.meta({ description: 'Voters that may be lost after it' }),
-    restarted: affected.meta({ description: 'Executed there, and begun again elsewhere' }),
-    effectful: affected.meta({ description: 'The same, once they have certainly stopped there' }),
-    remade: affected.meta({ description: 'Done, and run again: only this node has their files' }),
-    failing: affected.meta({ description: 'The same, but effectful: their runs fail' }),
-    gone: affected.meta({ description: 'Of finished runs, whose files only this node has' }),
-    stranded: affected.meta({ description: 'Only this node has what they require' }),
+      .meta({ description: 'Nodes that could become the leader; empty if quorum would be lost' }),
+    lossesTolerated: count.meta({ description: 'How many more voters could fail afterwards' }),
+    restarted: affected.meta({ description: 'Running modules that would restart on another node' }),
+    effectful: affected.meta({
+      description: 'Running effectful modules, which restart only once they have certainly stopped',
+    }),
+    remade: affected.meta({
+      description: 'Finished modules that would rerun because only this node has their artifacts',
+    }),
+    failing: affected.meta({
+      description: 'Effectful modules whose artifacts only this node has; their runs would fail',
+    }),
+    gone: affected.meta({ description: 'Modules of finished runs whose artifacts would be lost' }),
+    stranded: affected.meta({ description: 'Modules whose requirements only this node meets' }),
   })
   .meta({ id: 'NodeLoss' });
 
@@ -144,7 +159,7 @@ export const statusSchema = z
     }),
     asOf: z.iso.datetime().exactOptional().meta({
       description:
-        'When the node last heard a majority; missing while it does. What it knows is of then',
+        'When the node last had contact with a quorum, and so the age of its data; absent while it has contact',
     }),
     cellId: z.string(),
     term: count,
@@ -154,21 +169,24 @@ export const statusSchema = z
     standbys: z.array(seat),
     quorum: z.boolean(),
     lossesTolerated: count,
-    advice: z.string().meta({ description: 'Which machines may be lost now, in words' }),
+    advice: z.string().meta({ description: 'Which nodes can fail now, as readable text' }),
     safer: z
       .string()
       .exactOptional()
-      .meta({ description: 'What to do to be able to lose more; empty: nothing' }),
+      .meta({ description: 'How to improve fault tolerance; empty if there is no advice' }),
     apart: z
       .strictObject({
         nodes: z.array(z.strictObject({ nodeId: z.string(), name: z.string() })),
         yields: z.boolean().meta({
           description:
-            'Those runs are left to them, until somebody says that they are gone for good',
+            'Whether the shared runs are left to those nodes until an operator confirms that they are permanently gone',
         }),
       })
       .exactOptional()
-      .meta({ description: 'Machines out of reach that may go on with runs that are here, too' }),
+      .meta({
+        description:
+          'Unreachable nodes that may be continuing the same runs as this side of the partition',
+      }),
     merges: z
       .array(
         z.strictObject({

@@ -11,21 +11,21 @@ export const count = z.int().min(0);
 /** Without a schema that names itself, which generators of clients do not read. */
 export const json = z.custom<Json>(() => true).meta({ description: 'Any JSON value' });
 export const itemTitle = z.string().exactOptional().meta({
-  description: 'Of an item of `foreach` what people call it, which works in place of its name',
+  description: 'Display name of a `foreach` item, also accepted in place of its name',
 });
 export const values = z.record(z.string(), json);
 
 export const pauseSchema = z
   .strictObject({ reason: z.string(), at: time })
   .nullable()
-  .meta({ description: 'Since when and why nothing new is executed; null when it is not paused' });
+  .meta({ description: 'When and why scheduling was paused; null if it is not paused' });
 
 export const marks = z
   .strictObject({
-    mode: count.meta({ description: 'Who may read, write and execute it: nine bits' }),
-    changedUs: count.meta({ description: 'Time of last change, µs since 1970' }),
+    mode: count.meta({ description: 'The nine POSIX permission bits' }),
+    changedUs: count.meta({ description: 'Modification time in µs since 1970' }),
   })
-  .meta({ description: 'What a file system says of a file besides what is in it' });
+  .meta({ description: 'File metadata' });
 
 export const problemSchema = z
   .looseObject({
@@ -38,7 +38,7 @@ export const problemSchema = z
     hint: z.string().optional(),
     problems: z.array(z.unknown()).optional(),
   })
-  .meta({ id: 'Problem', description: 'RFC 9457' });
+  .meta({ id: 'Problem', description: 'An error response (RFC 9457)' });
 
 export type ProblemJson = z.infer<typeof problemSchema>;
 
@@ -55,11 +55,11 @@ export function presentPause(
 
 /** Of a module that has any. */
 export const termsShape = {
-  if: z.string().exactOptional().meta({ description: 'Its condition, as it was written' }),
+  if: z.string().exactOptional().meta({ description: 'The condition of the module, as written' }),
   continueOnError: z
     .boolean()
     .exactOptional()
-    .meta({ description: 'The run does not fail for it' }),
+    .meta({ description: 'Whether the run can succeed if this module fails' }),
 };
 
 const warningSchema = z

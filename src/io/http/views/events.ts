@@ -22,7 +22,7 @@ export const runEventSchema = z
     printed: z.boolean(),
     items: count.nullable().meta({
       description:
-        'The module has so many items from now on: modules NAME[0], NAME[1], …, ready to run',
+        'Number of items that the module has expanded into: NAME[0], NAME[1], …, all ready to run',
     }),
   })
   .meta({ id: 'RunEvent' });
@@ -52,7 +52,10 @@ export const clusterEventSchema = z
 export const runProgressSchema = z
   .strictObject({
     runId: z.string(),
-    etaMs: z.number().nullable().meta({ description: 'Until the run ends, as far as is known' }),
+    etaMs: z
+      .number()
+      .nullable()
+      .meta({ description: 'Estimated time until the run finishes; null if unknown' }),
     modules: z.array(
       z.strictObject({
         module: z.string(),
@@ -60,7 +63,7 @@ export const runProgressSchema = z
         message: z.string(),
         etaMs: z.number().nullable(),
         filesAt: time.exactOptional().meta({
-          description: 'When the files that it takes were there',
+          description: 'When the input files were available on the node',
         }),
         beganAt: time.exactOptional(),
       }),
@@ -77,8 +80,8 @@ export const logEventSchema = z
       node: z.string(),
       nodeId: z.string(),
       running: z.boolean(),
-      from: count.optional().meta({ description: 'What follows begins at this byte, if not at 0' }),
-      code: z.string().optional().meta({ description: 'Why it failed, if that is known' }),
+      from: count.optional().meta({ description: 'Offset of the following output, if not 0' }),
+      code: z.string().optional().meta({ description: 'Error code of the execution, if known' }),
     }),
     z
       .strictObject({
@@ -90,7 +93,7 @@ export const logEventSchema = z
         text: z.string().optional(),
         base64: z.string().optional(),
       })
-      .meta({ description: 'text; base64 where it is no UTF-8' }),
+      .meta({ description: 'Has `text`, or `base64` if the output is not valid UTF-8' }),
     z.strictObject({
       type: z.literal('lost'),
       fence: count,
@@ -105,10 +108,11 @@ export const logEventSchema = z
 
 export const logHitsSchema = z
   .strictObject({
-    count: count.meta({ description: 'All hits' }),
-    lines: count.meta({ description: 'Lines with one or more' }),
+    count: count.meta({ description: 'Total number of matches' }),
+    lines: count.meta({ description: 'Number of matching lines' }),
     places: z.array(z.string()).meta({
-      description: 'Where the last of these lines begin, for `after` and `before` of the log',
+      description:
+        'Log positions of the last 10,000 matching lines, for use as `after` or `before`',
     }),
   })
   .meta({ id: 'LogHits' });

@@ -10,17 +10,20 @@ const paramSchema = z.strictObject({
   type: z.enum(['string', 'integer', 'number', 'boolean', 'file', 'files']),
   description: z.string(),
   required: z.boolean().meta({
-    description: 'Also of files with a default, which is a path on the machine of the pipeline',
+    description:
+      'Also true for a file parameter with a default, because that path is not on this node',
   }),
-  default: value.nullable().meta({ description: 'A number as text where JSON would change it' }),
+  default: value
+    .nullable()
+    .meta({ description: 'A number is given as a string if JSON would change its spelling' }),
   min: z.number().nullable(),
   max: z.number().nullable(),
-  enum: z.array(value).meta({ description: 'The only values allowed; empty = any' }),
+  enum: z.array(value).meta({ description: 'The allowed values; empty if any value is allowed' }),
 });
 
 const problemSchema = z.strictObject({
-  line: count.meta({ description: 'From 1; 0 = no place in the text' }),
-  column: count.meta({ description: 'From 1, in UTF-16 units' }),
+  line: count.meta({ description: 'Starts at 1; 0 if the problem has no position' }),
+  column: count.meta({ description: 'Starts at 1, in UTF-16 code units' }),
   param: z.string().meta({ description: 'The parameter with the wrong value, or empty' }),
   message: z.string(),
   found: z.string(),
@@ -31,10 +34,12 @@ const problemSchema = z.strictObject({
 export const pipelineCheckSchema = z
   .strictObject({
     valid: z.boolean(),
-    problems: z.array(problemSchema).meta({ description: 'The first ones, in order' }),
+    problems: z.array(problemSchema).meta({ description: 'The first problems, in order' }),
     problemsCount: count,
     name: z.string(),
-    params: z.array(paramSchema).meta({ description: 'None while the file itself is wrong' }),
+    params: z
+      .array(paramSchema)
+      .meta({ description: 'Empty if the pipeline file itself is invalid' }),
     modules: count,
     waves: count,
     steps: z
@@ -42,41 +47,44 @@ export const pipelineCheckSchema = z
         z.strictObject({
           name: z.string(),
           needs: z.array(z.string()),
-          wave: count.meta({ description: 'From 1' }),
+          wave: count.meta({ description: 'Starts at 1' }),
           ...wordSchemas,
           ...termsShape,
           skipped: z
             .boolean()
             .exactOptional()
-            .meta({ description: 'It is not executed when nothing fails' }),
+            .meta({ description: 'Whether the module is skipped if nothing fails' }),
           items: count
             .nullable()
             .exactOptional()
-            .meta({ description: 'Of a foreach or a matrix; null: only the run tells' }),
+            .meta({
+              description: 'Number of `foreach` or `matrix` items; null if known only at run time',
+            }),
           node: z
             .string()
             .exactOptional()
-            .meta({ description: 'Where it would go if nothing else ran' }),
+            .meta({ description: 'Where the module would run on an idle cluster' }),
           bytesToMove: count
             .exactOptional()
-            .meta({ description: 'There, of the files that come with the run' }),
+            .meta({ description: 'Bytes of submitted files to transfer to that node' }),
         }),
       )
-      .meta({ description: 'The first modules, wave by wave' }),
+      .meta({ description: 'The first 100 modules, in wave order' }),
     unplaced: z
       .array(
         z.strictObject({
-          modules: z.array(z.string()).meta({ description: 'The first ones' }),
+          modules: z.array(z.string()).meta({ description: 'The first module names' }),
           count,
           text: z.string(),
         }),
       )
-      .meta({ description: 'Modules that no node could take now, and why' }),
+      .meta({ description: 'Modules that no current node can run, and why' }),
     concurrency: z
       .strictObject({ group: z.string(), cancelInProgress: z.boolean() })
       .exactOptional(),
     assumedTools: z.array(z.string()).meta({
-      description: 'Programs for which the nodes look when the run requires them, and not before',
+      description:
+        'Tools that are assumed to exist, because nodes look for them only when a run requires them',
     }),
   })
   .meta({ id: 'PipelineCheck' });

@@ -67,14 +67,16 @@ const verdicts = [
 const ms = z.number().meta({ description: 'Milliseconds' });
 const placementSchema = z
   .strictObject({
-    node: z.string().meta({ description: 'Empty: no node fits' }),
+    node: z.string().meta({ description: 'Empty if no node is suitable' }),
     nodeId: z.string(),
     why: z.string(),
     waits: z
       .boolean()
-      .meta({ description: 'It waits for that node, which is full, though others have room' }),
+      .meta({
+        description: 'Whether the module waits for this busy node although others have capacity',
+      }),
     waitedMs: ms,
-    inputBytes: z.number().meta({ description: 'All that it takes' }),
+    inputBytes: z.number().meta({ description: 'Total size of the inputs' }),
     nodes: z
       .array(
         z.strictObject({
@@ -82,19 +84,22 @@ const placementSchema = z
           nodeId: z.string(),
           waitMs: ms
             .nullable()
-            .meta({ description: 'Until the node has room; null: nobody knows' }),
-          bytesToMove: z.number().meta({ description: 'Of its inputs, that the node lacks' }),
+            .meta({ description: 'Time until the node has capacity; null if unknown' }),
+          bytesToMove: z.number().meta({ description: 'Input bytes that the node does not have' }),
           bytesPerSecond: z.number().meta({
-            description: 'Of blobs, as the node measured it, or what is taken until it has',
+            description: 'Download speed of the node: measured, or a default until then',
           }),
           moveMs: ms,
           predictedMs: ms.meta({
-            description: 'Declared, learned from earlier runs, or the average of the run',
+            description:
+              'Expected duration: declared, learned from earlier runs, or the average of the run',
           }),
           sumMs: ms.nullable(),
         }),
       )
-      .meta({ description: 'Smallest sum first; of many nodes those that matter' }),
+      .meta({
+        description: 'Candidates, lowest `sumMs` first; in a large cluster, only the relevant ones',
+      }),
   })
   .meta({ id: 'Placement' });
 
@@ -102,7 +107,7 @@ const explanationShape = {
   summary: z.string().meta({ description: 'The reasons in one line' }),
   reasons: z
     .array(z.strictObject({ code: z.enum(reasonCodes), text: z.string() }))
-    .meta({ description: 'All that holds now; what would have to change first comes first' }),
+    .meta({ description: 'All current reasons, in the order in which they must be resolved' }),
   nodes: z
     .array(
       z.strictObject({
@@ -112,14 +117,14 @@ const explanationShape = {
         text: z.string(),
       }),
     )
-    .meta({ description: 'What each node could do for it' }),
+    .meta({ description: 'Whether each node could run the module' }),
   placement: placementSchema.nullable().meta({
     description:
-      'Where it goes, or went when it was claimed, and what that costs on each node; null where nobody knows',
+      'The node chosen for the module and the estimated cost on each candidate; null if unknown',
   }),
 };
 const titles = z.array(z.string()).exactOptional().meta({
-  description: 'The same modules as people call them, where that differs',
+  description: 'Display names of `modules`, if they differ',
 });
 const ofRun = { runId: z.string(), shortId: z.string() };
 
@@ -146,18 +151,21 @@ export const runExplanationSchema = z
           ...explanationShape,
         }),
       )
-      .meta({ description: 'Ready modules, together where the same keeps them' }),
+      .meta({ description: 'Ready modules, grouped by reason' }),
   })
   .meta({ id: 'RunExplanation' });
 
 export const queueExplanationSchema = z
   .strictObject({
-    runs: count.meta({ description: 'With ready modules' }),
-    explainedRuns: count.meta({ description: 'So many of them were looked at, the oldest ones' }),
+    runs: count.meta({ description: 'Number of runs with ready modules' }),
+    explainedRuns: count.meta({ description: 'Number of runs examined, oldest first' }),
     groups: z.array(
       z.strictObject({
         summary: z.string(),
-        stuck: z.boolean().exactOptional().meta({ description: 'No node has what they require' }),
+        stuck: z
+          .boolean()
+          .exactOptional()
+          .meta({ description: 'Whether no node meets the requirements of these modules' }),
         count,
         runsCount: count,
         runs: z.array(
@@ -181,7 +189,7 @@ const queueShape = {
   pausedRuns: z.array(z.strictObject({ ...ofRun, name: z.string(), paused: pauseSchema })),
   waitingRunsCount: count
     .exactOptional()
-    .meta({ description: 'Runs that wait for another one of their `concurrency` group' }),
+    .meta({ description: 'Number of runs waiting for another run in their `concurrency` group' }),
   waitingRuns: z
     .array(z.strictObject({ ...ofRun, name: z.string(), waits: z.string() }))
     .exactOptional(),
@@ -210,7 +218,9 @@ const queueShape = {
     }),
   ),
 };
-const changed = z.boolean().meta({ description: 'false: it was so already' });
+const changed = z
+  .boolean()
+  .meta({ description: 'False if the requested state was already in effect' });
 
 export const queueSchema = z.strictObject(queueShape).meta({ id: 'Queue' });
 export const queuePausedSchema = z

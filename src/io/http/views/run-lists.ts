@@ -12,7 +12,7 @@ const groupSchema = z.strictObject({
   cancelled: count,
   succeededMs: z
     .number()
-    .meta({ description: 'How long those that succeeded took together, from submission to end' }),
+    .meta({ description: 'Total duration of the successful runs, from submission to finish' }),
   runs: z
     .array(
       z.strictObject({
@@ -24,20 +24,20 @@ const groupSchema = z.strictObject({
         finishedAt: time,
       }),
     )
-    .meta({ description: 'The newest 20 of them, newest first' }),
+    .meta({ description: 'The 20 newest runs, newest first' }),
 });
 
 export const runListSchema = z
   .strictObject({
-    count: count.meta({ description: 'On all pages' }),
+    count: count.meta({ description: 'Total across all pages' }),
     phases: z.record(runPhase, count).meta({
-      description: 'How many there are in each phase, whichever phase or status is asked for',
+      description: 'Number of runs in each phase, ignoring the `phase` and `status` filters',
     }),
     runs: z.array(runSummarySchema),
     nextCursor: z.string().nullable(),
     groupsCount: count.exactOptional(),
     groups: z.array(groupSchema).exactOptional().meta({
-      description: 'With group=name: by pipeline, the one with the newest run first',
+      description: 'With `group=name`: one group per pipeline, most recently run first',
     }),
   })
   .meta({ id: 'RunList' });

@@ -56,14 +56,14 @@ export const runSummaryShape = {
   reason: z.string(),
   priority: count,
   paused: pauseSchema,
-  rerunOf: z.string().meta({ description: 'The run that this one runs again, or empty' }),
+  rerunOf: z.string().meta({ description: 'ID of the original run if this is a rerun, or empty' }),
   concurrency: z
     .strictObject({
       group: z.string(),
-      waitsFor: z.string().meta({ description: 'The run that has to end first, or empty' }),
+      waitsFor: z.string().meta({ description: 'The run that must finish first, or empty' }),
     })
     .exactOptional()
-    .meta({ description: 'Only of runs with `concurrency`' }),
+    .meta({ description: 'Present only for runs with `concurrency`' }),
 };
 
 const filesRef = z
@@ -77,28 +77,28 @@ const filesRef = z
     details: z
       .strictObject({ cid: z.string(), digest: z.string() })
       .exactOptional()
-      .meta({ description: 'Of a tree: what is known of its files besides their list' }),
+      .meta({ description: 'For a `tree`, the blob with the metadata of its files' }),
   })
-  .meta({ description: 'file, program: the blob is the file. tree: the blob lists files' });
+  .meta({
+    description: 'For `file` and `program` the blob is the content; for `tree` it is a file list',
+  });
 
 const logRef = z
   .strictObject({
     cid: z.string(),
     size: count,
-    cut: count.meta({ description: 'Bytes that were not kept' }),
+    cut: count.meta({ description: 'Number of bytes dropped from the log' }),
     cutAt: count,
   })
   .nullable()
-  .meta({ description: 'The blob with all that it printed; null: the tail is all' });
+  .meta({ description: 'The blob with the full log; null if `tail` is the full log' });
 
 /** Of an execution. */
 const memoryShape = {
   memoryUsed: count.exactOptional().meta({
-    description: 'Most memory that its processes had at one time, in bytes; 0 when it is not known',
+    description: 'Peak memory usage in bytes; 0 if unknown',
   }),
-  memoryAsked: count
-    .exactOptional()
-    .meta({ description: 'Memory that was reserved for it, bytes' }),
+  memoryAsked: count.exactOptional().meta({ description: 'Reserved memory in bytes' }),
 };
 
 const moduleView = z.strictObject({
@@ -108,11 +108,11 @@ const moduleView = z.strictObject({
     .nullable()
     .meta({
       description:
-        'Of an item of a foreach: which module it is an item of, where it stands in its list, and what it is called (empty for files)',
+        'For a `foreach` item: its parent module, its index and its name (empty for files)',
     }),
   items: count
     .nullable()
-    .meta({ description: 'How many items it has, once the list of its foreach is known' }),
+    .meta({ description: 'Number of `foreach` items, once the list is known' }),
   phase: modulePhase,
   status,
   needs: z.array(z.string()),
@@ -130,12 +130,12 @@ const moduleView = z.strictObject({
   tail: z.string(),
   log: logRef,
   earlierExecutions: count.meta({
-    description: 'Executions that do not count, whose output can be read too, or is lost',
+    description: 'Number of superseded executions, whose logs are either readable or lost',
   }),
   files: z.record(z.string(), filesRef),
   holders: z
     .array(z.strictObject({ node: z.string(), nodeId: z.string(), alive: z.boolean() }))
-    .meta({ description: 'Nodes that have the files' }),
+    .meta({ description: 'Nodes that have the artifacts' }),
   generation: count,
   note: z.string(),
   priority: count,
@@ -143,14 +143,16 @@ const moduleView = z.strictObject({
   copy: z
     .strictObject({ node: z.string(), nodeId: z.string(), fence: count, startedAt: time })
     .nullable()
-    .meta({ description: 'The second copy of a hedged module, executed beside the first' }),
+    .meta({ description: 'The second execution of a hedged module, running alongside the first' }),
   ...wordSchemas,
   ...termsShape,
 });
 
 const policy = z.strictObject({
   priority: count,
-  parallelMax: count.meta({ description: '0 = as many as there is room for' }),
+  parallelMax: count.meta({
+    description: 'Maximum number of modules running at once; 0 means no limit',
+  }),
   barrier: z.enum(['none', 'wave']),
 });
 
@@ -166,7 +168,9 @@ const position = z.int().min(-1);
 const executionState = z.enum(['running', 'succeeded', 'failed', 'lost', 'returned', 'stopped']);
 export const runTableSchema = z
   .strictObject({
-    sequence: count.meta({ description: 'Events after it are not in the table' }),
+    sequence: count.meta({
+      description: 'ID of the last event that the table reflects; resume the event stream after it',
+    }),
     run: z.strictObject(runSummaryShape),
     params: values,
     nodes: z.array(z.string()),
@@ -185,7 +189,7 @@ export const runTableSchema = z
         itemOf: column(position),
         demand: column(position).exactOptional(),
       })
-      .meta({ description: 'Columns: the same position in each is the same module; -1 = none' }),
+      .meta({ description: 'Parallel arrays with one element per module; -1 means none' }),
     demands: z
       .array(
         z.strictObject({
@@ -193,26 +197,27 @@ export const runTableSchema = z
           effectful: z.boolean(),
           nodes: column(count)
             .nullable()
-            .meta({ description: 'Who has what it takes; null = all' }),
+            .meta({ description: 'Nodes that meet the requirements; null means all' }),
         }),
       )
       .exactOptional()
-      .meta({ description: 'What modules ask of their nodes, where it is more than a slot' }),
+      .meta({ description: 'Requirements of the modules that need more than a plain slot' }),
     itemNames: z
       .array(z.strictObject({ of: count, names: z.array(z.string()) }))
       .exactOptional()
       .meta({
-        description: 'What items are called, by the position of their module, in their order',
+        description: 'Item names in order, by the index of their parent module',
       }),
     terms: z
       .array(z.strictObject({ module: count, ...termsShape }))
       .exactOptional()
       .meta({
         description:
-          'Of modules that have an `if` or may fail; items go with their module unless they are listed',
+          '`if` and `continueOnError` of the modules that set them. Items that are not listed inherit them from their parent',
       }),
     cleansUp: z.boolean().exactOptional().meta({
-      description: 'It was cancelled and cleans up: another cancel ends that, too',
+      description:
+        'Whether the run was cancelled and is running its cleanup modules. A second cancel stops those too',
     }),
     past: z
       .strictObject({
@@ -226,7 +231,7 @@ export const runTableSchema = z
         endedAfterMs: column(z.number()),
       })
       .exactOptional()
-      .meta({ description: 'Executions that do not count, as columns, too' }),
+      .meta({ description: 'Superseded executions, as parallel arrays' }),
     failures: z.array(
       z.strictObject({
         module: count,
@@ -252,15 +257,17 @@ export const moduleExecutionsSchema = z
         nodeId: z.string(),
         state: executionState.meta({
           description:
-            'returned: its node handed it back. stopped: it was cancelled, or another was quicker',
+            '`lost`: its node was lost. `returned`: it was requeued. `stopped`: it was cancelled, or a hedged execution finished first',
         }),
-        code: z.string().meta({ description: 'Of its error, or empty' }),
-        readyAt: time,
-        claimedAt: time.meta({ description: 'When it was given to its node' }),
-        filesAt: time.meta({ description: 'When the files that it takes were there' }),
+        code: z.string().meta({ description: 'Error code, or empty' }),
+        readyAt: time.meta({ description: 'When the module became ready to run' }),
+        claimedAt: time.meta({ description: 'When the execution was assigned to its node' }),
+        filesAt: time.meta({ description: 'When the input files were available on the node' }),
         beganAt: time,
-        endedAt: time,
-        durationMs: z.number().meta({ description: 'For how long it ran, as its node says' }),
+        endedAt: time.meta({
+          description: 'When the cluster learned that the execution had ended',
+        }),
+        durationMs: z.number().meta({ description: 'Duration as measured by the node' }),
         ...memoryShape,
       }),
     ),

@@ -11,10 +11,11 @@ export const runPipelineSchema = z
     name: z.string(),
     file: z.string().nullable(),
     text: z.string().nullable().meta({
-      description: 'As it was written; null for a run that a program made',
+      description: 'The pipeline file as written; null if a program created the run',
     }),
     params: values.meta({
-      description: 'As another run takes them: numbers with their text where that tells more',
+      description:
+        'Parameter values in the form for resubmitting them. Numbers keep their spelling where it matters',
     }),
   })
   .meta({ id: 'RunPipeline' });
@@ -24,16 +25,16 @@ export const moduleToldSchema = z
     runId: z.string(),
     module: z.string(),
     kind: z.enum(['run', 'bundle', 'registered']),
-    command: z.string().meta({ description: 'Of the shell, or the function and its file' }),
+    command: z.string().meta({ description: 'The shell command, or the function and its file' }),
     variables: z
       .array(
         z.strictObject({
           name: z.string(),
           written: z.string(),
-          value: z.string().nullable().meta({ description: 'null where it is not known' }),
+          value: z.string().nullable().meta({ description: 'Evaluated value; null if unknown' }),
         }),
       )
-      .meta({ description: 'Those of the run come first, then its own' }),
+      .meta({ description: 'Environment variables of the run, followed by those of the module' }),
     inputs: z.array(
       z.strictObject({
         variable: z.string(),
@@ -42,7 +43,9 @@ export const moduleToldSchema = z
     ),
     attempts: z.int(),
     timeoutMs: z.number(),
-    graceMs: z.number().meta({ description: 'From SIGTERM to SIGKILL when it is stopped' }),
+    graceMs: z
+      .number()
+      .meta({ description: 'Time between SIGTERM and SIGKILL when the module is stopped' }),
   })
   .meta({ id: 'ModuleTold' });
 

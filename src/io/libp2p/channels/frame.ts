@@ -32,12 +32,12 @@ export function splitPayload(payload: Uint8Array): Uint8Array[] {
         `more than ${FRAME_MESSAGES_MAX} messages in one frame`,
       );
     if (payload.byteLength - offset < LENGTH_BYTES)
-      throw new SkeinError('FRAME_INVALID', 'the frame ends inside a length');
+      throw new SkeinError('FRAME_INVALID', 'the frame ends inside a length prefix');
     const length = readLength(payload, offset);
     if (length > MESSAGE_BYTES_MAX)
       throw new SkeinError(
         'FRAME_TOO_LARGE',
-        `a message of ${length} bytes is over ${MESSAGE_BYTES_MAX}`,
+        `a message of ${length} bytes exceeds the limit of ${MESSAGE_BYTES_MAX}`,
       );
     offset += LENGTH_BYTES;
     if (payload.byteLength - offset < length)
@@ -77,7 +77,8 @@ export class FrameParser {
    * @throws SkeinError FRAME_TOO_LARGE or FRAME_INVALID; the stream cannot be read any further then.
    */
   push(chunk: Uint8Array): Uint8Array[] {
-    if (this.#failed) throw new SkeinError('FRAME_INVALID', 'bytes after a bad frame');
+    if (this.#failed)
+      throw new SkeinError('FRAME_INVALID', 'received more data after an invalid frame');
     const payloads: Uint8Array[] = [];
     let bytes = chunk;
     while (bytes.byteLength > 0) {
@@ -125,10 +126,10 @@ export class FrameParser {
     this.#failed = true;
     this.#pieces = [];
     this.#held = 0;
-    if (length === 0) throw new SkeinError('FRAME_INVALID', 'an empty frame');
+    if (length === 0) throw new SkeinError('FRAME_INVALID', 'received an empty frame');
     throw new SkeinError(
       'FRAME_TOO_LARGE',
-      `a frame of ${length} bytes is over ${this.#frameBytesMax}`,
+      `a frame of ${length} bytes exceeds the limit of ${this.#frameBytesMax}`,
       { length },
     );
   }

@@ -33,7 +33,7 @@ export function decodeHello(bytes: Uint8Array): Hello {
   if (bytes.byteLength > HELLO_BYTES_MAX)
     throw new SkeinError(
       'FRAME_TOO_LARGE',
-      `a hello of ${bytes.byteLength} bytes is over ${HELLO_BYTES_MAX}`,
+      `a hello message of ${bytes.byteLength} bytes exceeds the limit of ${HELLO_BYTES_MAX}`,
     );
   const [wireVersion, nodeId, bootId, clusterName, version, level = 0] = decodedArray(bytes);
   if (typeof wireVersion !== 'number' || !Number.isSafeInteger(wireVersion) || wireVersion < 1)
@@ -65,8 +65,8 @@ type Software = Pick<Hello, 'wireVersion' | 'version'>;
 export function versionAdvice(own: Software, address: string, other: Software | undefined): string {
   const here = `this node, Skein ${own.version}`;
   if (other === undefined || other.wireVersion === own.wireVersion)
-    return `the node at ${address} speaks another protocol than ${here}: install the same version on both`;
-  const there = `the one at ${address}, Skein ${other.version}`;
+    return `the node at ${address} uses a different protocol version from ${here}: install the same version on both`;
+  const there = `the node at ${address}, Skein ${other.version}`;
   return other.wireVersion > own.wireVersion
     ? `${here}, is too old for ${there}: install Skein ${other.version} here`
     : `${here}, is too new for ${there}: install Skein ${own.version} there`;
@@ -83,7 +83,7 @@ function decodedArray(bytes: Uint8Array): readonly unknown[] {
       allowInfinity: false,
     });
   } catch (cause) {
-    throw new SkeinError('FRAME_INVALID', 'the hello is not CBOR', {}, { cause });
+    throw new SkeinError('FRAME_INVALID', 'the hello message is not valid CBOR', {}, { cause });
   }
   if (!Array.isArray(value) || value.length < 5) throw badField('list of fields');
   return value;
@@ -96,5 +96,5 @@ function text(value: unknown, name: string): string {
 }
 
 function badField(name: string): SkeinError {
-  return new SkeinError('FRAME_INVALID', `the hello has no valid ${name}`);
+  return new SkeinError('FRAME_INVALID', `the hello message has no valid ${name}`);
 }

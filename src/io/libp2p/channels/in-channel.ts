@@ -49,7 +49,12 @@ function readBulk(stream: Stream, reader: PayloadReader): void {
   pipe(messageStreamToDuplex(stream).source, (source) => decode(source, options), consume).catch(
     (error: Error) => {
       if (error.name === 'InvalidDataLengthError')
-        reader.fail(new SkeinError('FRAME_TOO_LARGE', `a frame is over ${FRAME_BYTES_MAX} bytes`));
+        reader.fail(
+          new SkeinError(
+            'FRAME_TOO_LARGE',
+            `a frame exceeds the limit of ${FRAME_BYTES_MAX} bytes`,
+          ),
+        );
       else if (isSkeinError(error)) reader.fail(error);
       // Anything else is the connection that went away in the middle of a frame.
     },
@@ -61,7 +66,8 @@ const decodeLength = Object.assign(
     readonly byteLength: number;
     subarray(start: number, end: number): Uint8Array;
   }): number => {
-    if (data.byteLength < LENGTH_BYTES) throw new RangeError('too short for a length');
+    if (data.byteLength < LENGTH_BYTES)
+      throw new RangeError('the data is too short for a length prefix');
     return readLength(data.subarray(0, LENGTH_BYTES), 0);
   },
   { bytes: LENGTH_BYTES },
@@ -114,7 +120,7 @@ class PayloadReader {
   #hello(messages: readonly Uint8Array[]): void {
     const [hello] = messages;
     if (hello === undefined || messages.length !== 1 || hello.byteLength > HELLO_BYTES_MAX) {
-      return this.fail(new SkeinError('FRAME_INVALID', 'the first frame is not a hello'));
+      return this.fail(new SkeinError('FRAME_INVALID', 'the first frame is not a hello message'));
     }
     const welcome = this.attempt(() => this.#sink.hello(hello));
     if (welcome === undefined) return;

@@ -109,7 +109,7 @@ export class Bootstrap {
       this.#init.notes.warn(
         'bootstrap-unresolved',
         entry.text,
-        `the name ${place.host} of a bootstrap address cannot be resolved (${(error as Error).message}); trying again for ever`,
+        `cannot resolve the bootstrap host ${place.host} (${(error as Error).message}); will keep retrying`,
         { address: entry.text },
       );
       return [];

@@ -55,7 +55,10 @@ export function withCloneCheck<Encrypter extends ConnectionEncrypter>(
 
 /** @returns undefined if the other end does not answer, as versions without this check do. */
 async function exchange(stream: MessageStream, own: Boot): Promise<Boot | undefined> {
-  const timer = setTimeout(() => stream.abort(new Error('no boot ID in time')), CLONE_CHECK_MS);
+  const timer = setTimeout(
+    () => stream.abort(new Error('timed out waiting for the boot ID')),
+    CLONE_CHECK_MS,
+  );
   try {
     stream.send(Buffer.from(`${own.bootId} ${own.startedAt}\n`));
     let text = '';

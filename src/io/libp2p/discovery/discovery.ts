@@ -107,7 +107,7 @@ export class Discovery {
     this.#init.notes.warn(
       'mdns-failed',
       'mdns',
-      `looking for nodes on the local network does not work (${error.message}); use --bootstrap`,
+      `mDNS discovery of nodes on the local network failed (${error.message}); use --bootstrap`,
       {},
     );
   }
