@@ -1,0 +1,309 @@
+/** Renders the OpenAPI document as the Markdown of docs/reference/api.md. */
+import assert from 'node:assert/strict';
+import { isDeepStrictEqual } from 'node:util';
+
+/** The subset of JSON Schema that the page shows. */
+interface Schema {
+  readonly $ref?: string;
+  readonly type?: string | readonly string[];
+  readonly format?: string;
+  readonly description?: string;
+  readonly const?: unknown;
+  readonly enum?: readonly unknown[];
+  readonly default?: unknown;
+  readonly anyOf?: readonly Schema[];
+  readonly oneOf?: readonly Schema[];
+  readonly items?: Schema;
+  readonly properties?: Readonly<Record<string, Schema>>;
+  readonly additionalProperties?: Schema | boolean;
+  readonly required?: readonly string[];
+}
+
+type Content = Readonly<Record<string, { readonly schema: Schema }>>;
+
+interface Parameter {
+  readonly name: string;
+  readonly in: string;
+  readonly description?: string;
+  readonly schema: Schema;
+}
+
+interface Operation {
+  readonly summary: string;
+  readonly description?: string;
+  readonly parameters?: readonly Parameter[];
+  readonly requestBody?: { readonly content: Content };
+  readonly responses: Readonly<Record<string, { readonly content?: Content }>>;
+}
+
+export interface ApiDocument {
+  readonly paths: Readonly<Record<string, Readonly<Record<string, Operation>>>>;
+  readonly components: { readonly schemas: Record<string, Schema> };
+}
+
+/** The sections of the page, in order. A route belongs to the section with the longest match. */
+const sections: readonly (readonly [title: string, paths: RegExp])[] = [
+  ['Runs', /^\/api\/v1\/(?:runs|pipelines)/],
+  ['Modules', /^\/api\/v1\/runs\/\{run\}\/modules/],
+  ['Logs', /^\/api\/v1\/runs\/.*\/log/],
+  ['Events', /^\/api\/v1\/.*events/],
+  ['Queue', /^\/api\/v1\/queue/],
+  ['Cluster and nodes', /^\/api\/(?:workers|v1\/(?:status|join|nodes|activity|cluster))/],
+  ['Blobs and caches', /^\/api\/v1\/(?:blobs|uploads|caches)/],
+  ['Replicated tables', /^\/api\/v1\/tables/],
+  ['Login and OpenAPI', /^\/api\/v1\/(?:session|openapi)/],
+  ['Health checks', /livez|readyz|health/],
+  ['Metrics', /^\/metrics/],
+];
+
+/** A smaller schema could be part of an unrelated one by coincidence. */
+const BASE_FIELDS_MIN = 6;
+
+const INTRODUCTION = `# HTTP API reference
+
+<!-- Generated from the route declarations by \`node test/api-reference.test.ts --rewrite\`. Do not edit. -->
+
+[Using the HTTP API](../operations/http-api.md) covers authentication, idempotency keys, errors and event streams. Every node also serves this reference as OpenAPI 3.1 at \`/api/v1/openapi.json\`.
+
+In field lists, \`?\` marks an optional field and \`T[]\` an array. A time is an RFC 3339 string in UTC, and is null if the event has not happened yet. Names that end in \`Ms\` are milliseconds. The \`status\` of a run or module is a coarser form of its \`phase\`. Errors are returned as a [Problem](#problem). Event streams carry [RunEvent](#runevent), [ClusterEvent](#clusterevent) and [LogEvent](#logevent).`;
+
+/** @param metrics The response of `GET /metrics`. */
+export function apiPage(document: ApiDocument, metrics: string): string {
+  // The first pass links to every named schema, which shows the ones that have a single use.
+  const linked = new Page(document, new Set()).text(metrics);
+  const usedOnce = Object.keys(document.components.schemas).filter(
+    (name) => linked.split(link(name)).length === 2 && linked.includes(`**: ${link(name)}\n`),
+  );
+  return new Page(document, new Set(usedOnce)).text(metrics);
+}
+
+class Page {
+  readonly #schemas: Readonly<Record<string, Schema>>;
+  readonly #inlined: ReadonlySet<string>;
+  readonly #routes: readonly { method: string; path: string; operation: Operation }[];
+
+  /** @param inlined The named schemas to show under their route instead of at the end. */
+  constructor({ paths, components }: ApiDocument, inlined: ReadonlySet<string>) {
+    this.#schemas = components.schemas;
+    this.#inlined = inlined;
+    this.#routes = Object.entries(paths).flatMap(([path, operations]) =>
+      Object.entries(operations).map(([method, operation]) => ({ method, path, operation })),
+    );
+  }
+
+  text(metrics: string): string {
+    const titles = [...sections.map(([title]) => title), 'Schemas'];
+    const shared = Object.keys(this.#schemas).filter((name) => !this.#inlined.has(name));
+    const blocks = [
+      INTRODUCTION,
+      titles.map(link).join(' · '),
+      this.#pathParameters(),
+      ...sections.flatMap(([title]) => [
+        `## ${title}`,
+        ...this.#routes
+          .filter(({ path }) => sectionOf(path) === title)
+          .flatMap(({ method, path, operation }) => [
+            `### \`${method.toUpperCase()} ${path}\``,
+            ...this.#operation(operation),
+          ]),
+      ]),
+      metricsTable(metrics),
+      '## Schemas',
+      ...shared.toSorted().flatMap((name) => {
+        const schema = this.#schemas[name]!;
+        return [`### ${name}`, sentence(schema.description), this.#fields(schema).join('\n')];
+      }),
+    ];
+    return `${blocks.filter((block) => block !== '').join('\n\n')}\n`;
+  }
+
+  #pathParameters(): string {
+    const rows = this.#routes
+      .flatMap(({ operation }) => operation.parameters ?? [])
+      .filter((parameter) => parameter.in === 'path')
+      .map(({ name, description }) => `| \`{${name}}\` | ${description} |`);
+    return ['| path parameter | meaning |', '|---|---|', ...new Set(rows)].join('\n');
+  }
+
+  #operation({
+    summary,
+    description,
+    parameters = [],
+    requestBody,
+    responses,
+  }: Operation): string[] {
+    if (summary.startsWith('Alias of ')) return [sentence(summary)];
+    const placed = (place: string): readonly Parameter[] =>
+      parameters.filter((parameter) => parameter.in === place);
+    const query = Object.fromEntries(placed('query').map(({ name, schema }) => [name, schema]));
+    const headers = placed('header').map(({ name }) => `\`${name}\``);
+    const [status, { content }] = Object.entries(responses)[0]!;
+    const lines = [
+      ...(Object.keys(query).length === 0
+        ? []
+        : [
+            '- **Query**',
+            ...indented(this.#fields({ properties: query, required: Object.keys(query) })),
+          ]),
+      ...(headers.length === 0 ? [] : [`- **Headers**: ${headers.join(', ')}`]),
+      ...(requestBody === undefined ? [] : this.#content('Body', requestBody.content)),
+      ...this.#content(`Response ${status}`, content),
+    ];
+    return [`${sentence(summary)} ${description ?? ''}`.trim(), lines.join('\n')];
+  }
+
+  #content(title: string, content: Content = {}): string[] {
+    const head = `- **${title}**`;
+    const given = content['application/json']?.schema;
+    if (given === undefined)
+      return [`${head}: ${Object.keys(content).map((type) => `\`${type}\``)[0] ?? 'no content'}`];
+    const name = nameOf(given);
+    if (name !== undefined && !this.#inlined.has(name)) return [`${head}: ${link(name)}`];
+    const schema = name === undefined ? given : this.#schemas[name]!;
+    const note = choicesOf(schema).some(isNull) ? ' (optional)' : '';
+    const text = schema.description === undefined ? '' : `: ${sentence(schema.description)}`;
+    return [`${head}${note}${text}`, ...indented(this.#fields(schema))];
+  }
+
+  /** Returns the list of the fields of the objects in `schema`, or nothing if it has none. */
+  #fields(schema: Schema): string[] {
+    const choices = choicesOf(schema).filter((choice) => !isNull(choice));
+    if (choices.length > 1) {
+      const lists = choices.map((choice) => this.#nested(choice));
+      if (lists.every((list) => list.length === 0)) return [];
+      return choices.flatMap((choice, at) => [
+        `- ${at === 0 ? 'either' : 'or'} ${this.#type(choice)}${described(choice)}`,
+        ...indented(lists[at]!),
+      ]);
+    }
+    const [only = schema] = choices;
+    const element = only.items ?? valuesOf(only);
+    if (element !== undefined) return this.#nested(element);
+    const base = this.#baseOf(only);
+    const lines = base === undefined ? [] : [`- all fields of ${link(base)}`];
+    // Consecutive fields without a description or fields of their own share a line.
+    let isOpen = false;
+    const firstWith = new Map<string, string>();
+    for (const [name, field] of Object.entries(only.properties ?? {})) {
+      if (base !== undefined && name in this.#schemas[base]!.properties!) continue;
+      const own = this.#nested(field);
+      const first = own.length > 1 ? firstWith.get(own.join()) : undefined;
+      if (first === undefined) firstWith.set(own.join(), name);
+      const nested = first === undefined ? own : [`- the same fields as \`${first}\``];
+      const mark = only.required?.includes(name) === true ? '' : '?';
+      const preset = field.default === undefined ? '' : `, default ${literal(field.default)}`;
+      const text = `\`${name}${mark}\` (${this.#type(field)}${preset})${described(field)}`;
+      const isShort = nested.length === 0 && described(field) === '';
+      lines.push(isOpen && isShort ? `${lines.pop()}, ${text}` : `- ${text}`, ...indented(nested));
+      isOpen = isShort;
+    }
+    return lines;
+  }
+
+  /** Like `#fields`, but returns nothing for a schema that is shown as a link. */
+  #nested(schema: Schema): string[] {
+    return this.#linkedName(schema) === undefined ? this.#fields(schema) : [];
+  }
+
+  #type(schema: Schema): string {
+    const name = this.#linkedName(schema);
+    if (name !== undefined) return link(name);
+    const choices = choicesOf(schema);
+    if (choices.length > 1) {
+      const types = [...new Set(choices.map((choice) => this.#type(choice)))];
+      return types.includes('time') ? 'time' : types.join(' or ');
+    }
+    if (schema.const !== undefined) return literal(schema.const);
+    if (schema.enum !== undefined) return schema.enum.map(literal).join(', ');
+    if (schema.format === 'date-time') return 'time';
+    if (schema.items !== undefined) {
+      const type = this.#type(schema.items);
+      return type.includes(' ') ? `array of ${type}` : `${type}[]`;
+    }
+    const values = valuesOf(schema);
+    if (values !== undefined) return `map of ${this.#type(values)}`;
+    return [schema.type ?? 'any'].flat().join(' or ');
+  }
+
+  /** Returns the named schema that `schema` refers to or is a copy of. */
+  #linkedName(schema: Schema): string | undefined {
+    const base = this.#baseOf(schema);
+    const isCopy = base !== undefined && sizeOf(this.#schemas[base]!) === sizeOf(schema);
+    return nameOf(schema) ?? (isCopy ? base : undefined);
+  }
+
+  /** Returns the smallest other named schema whose fields `schema` also has. */
+  #baseOf(schema: Schema): string | undefined {
+    return Object.entries(this.#schemas)
+      .filter(
+        ([, base]) =>
+          base !== schema &&
+          sizeOf(base) >= BASE_FIELDS_MIN &&
+          Object.entries(base.properties!).every(([name, field]) =>
+            isDeepStrictEqual(field, schema.properties?.[name]),
+          ),
+      )
+      .toSorted(([, a], [, b]) => sizeOf(a) - sizeOf(b))[0]?.[0];
+  }
+}
+
+function sectionOf(path: string): string {
+  const lengthOf = (paths: RegExp): number => paths.exec(path)?.[0].length ?? 0;
+  const [title, paths] = sections.toSorted(([, a], [, b]) => lengthOf(b) - lengthOf(a))[0]!;
+  assert.ok(paths.test(path), `${path} belongs to no section of api.md`);
+  return title;
+}
+
+function metricsTable(metrics: string): string {
+  const rows = Array.from(
+    metrics.matchAll(/^# HELP ((?:skein|cicd)_\w+) (.*)\n# TYPE \w+ (\w+)/gm),
+    ([, name, help, type]) => `| \`${name}\` | ${type} | ${help} |`,
+  );
+  return [
+    'Names that start with `cicd_` follow OpenTelemetry. The standard `process_*` and `nodejs_*` metrics are exported too. Gauges about the cluster are the same on every node, so do not sum them. A gauge is absent while its value is unknown.',
+    '',
+    '| metric | type | meaning |',
+    '|---|---|---|',
+    ...rows.toSorted(),
+  ].join('\n');
+}
+
+function choicesOf(schema: Schema): readonly Schema[] {
+  return (schema.anyOf ?? schema.oneOf)?.flatMap(choicesOf) ?? [schema];
+}
+
+function valuesOf({ properties, additionalProperties: values }: Schema): Schema | undefined {
+  return properties === undefined && typeof values === 'object' ? values : undefined;
+}
+
+function isNull({ type }: Schema): boolean {
+  return type === 'null';
+}
+
+function sizeOf({ properties = {} }: Schema): number {
+  return Object.keys(properties).length;
+}
+
+function nameOf({ $ref }: Schema): string | undefined {
+  return $ref?.split('/').at(-1);
+}
+
+function link(heading: string): string {
+  return `[${heading}](#${heading.toLowerCase().replaceAll(' ', '-')})`;
+}
+
+function literal(value: unknown): string {
+  return `\`${typeof value === 'string' ? value : JSON.stringify(value)}\``;
+}
+
+function sentence(text = ''): string {
+  return text === '' || text.endsWith('.') ? text : `${text}.`;
+}
+
+function described({ description }: Schema): string {
+  return description === undefined ? '' : `: ${sentence(description)}`;
+}
+
+function indented(lines: readonly string[]): string[] {
+  return lines.map((line) => `  ${line}`);
+}
