@@ -1,17 +1,22 @@
 /**
- * Files and messages pass through buffers, which lie outside the heap of V8. It takes every 64 MiB of them for growth and
- * marks the whole heap for it: while a file is sent that is ten times a second, and half of the node's cpu. Told to
- * weigh them together with the heap, it sees that they come and go.
+ * Tunes garbage collection for file transfers. Buffers live outside the V8 heap, and V8 starts a
+ * full mark for every 64 MiB of them. During a transfer that happens ten times a second and uses
+ * half of the node's CPU. A V8 flag makes it count buffers together with the heap, so short-lived
+ * buffers no longer look like growth.
  *
- * It still marks all when both have grown by a part of what there was, and for a small heap a few megabytes of a file are
- * that. So something is laid beside it that weighs as well. Nobody ever writes there: the system gives no memory for it.
+ * V8 still marks when the total grows by a fraction, which for a small heap is only a few
+ * megabytes. A ballast buffer raises that total. It is never written, so it uses no physical
+ * memory.
  */
 import { setFlagsFromString } from 'node:v8';
 
 const BALLAST_BYTES = 32 * 1024 * 1024;
 const ballast: ArrayBuffer[] = [];
 
-/** For the whole process: not for one that only carries a node. Other versions than that of Node.js 24 do not know the flag, and complain. */
+/**
+ * Applies the tuning to the whole process, so it must not be called for an embedded node. It does
+ * nothing except on the V8 of Node.js 24, because other versions reject the flag.
+ */
 export function weighBuffersWithHeap(): void {
   if (!process.versions.v8.startsWith('13.6.') || ballast.length > 0) return;
   setFlagsFromString('--external-memory-accounted-in-global-limit');

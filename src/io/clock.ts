@@ -1,10 +1,16 @@
-/** Real time. Monotonic from `performance.now`, which stands still while a machine with Linux is suspended. */
+/**
+ * The real clock. Monotonic time comes from `performance.now`, which on Linux stops while the
+ * system is suspended.
+ */
 import { uptime } from 'node:os';
 import type { Clock, Timer } from '../ports/clock.ts';
 
-/** Longest delay of one Node timer; longer ones are chained. */
+/** The longest delay of one Node.js timer. Longer delays are chained. */
 const NODE_TIMER_MS_MAX = 2 ** 31 - 1;
-/** Settling that causes settling without end gives way to other events after so many rounds. */
+/**
+ * `settle` callbacks that keep scheduling more callbacks yield to the event loop after this many
+ * rounds.
+ */
 const SETTLE_ROUNDS_MAX = 8;
 
 export function realClock(): Clock {
@@ -20,17 +26,18 @@ export function realClock(): Clock {
 }
 
 /**
- * Linux counts the time since its start with the time that it slept, in `/proc/uptime`, which `uptime` reads in some 20 µs;
- * containers see that of their host. The monotonic clocks of macOS and Windows go on in sleep, so that deadlines have been
- * judged rightly there, and nothing has stood still.
+ * Returns a value that grows by the time the system spends suspended. On Linux, `/proc/uptime`
+ * includes that time and takes about 20 µs to read; containers see the host's value. On macOS and
+ * Windows the monotonic clock keeps running during suspend, so no correction is needed.
  */
 function sleptMs(): number {
   return process.platform === 'linux' ? uptime() * 1000 - performance.now() : 0;
 }
 
 /**
- * What settling causes to be settled is still of the same turn: it runs at once, not a whole turn of the loop later. So is,
- * once in a turn, what comes behind its events: functions are executed there, and their results need not wait for the next.
+ * Creates the `settle` function. Callbacks scheduled by other `settle` callbacks run in the same
+ * event loop turn. Once per turn, so do callbacks scheduled after the batch has run; module
+ * functions run at that point, so their results do not wait for the next turn.
  */
 function settler(): Clock['settle'] {
   let waiting: Array<() => void> = [];
@@ -60,14 +67,18 @@ function settler(): Clock['settle'] {
   };
 }
 
-/** NaN, which equals nothing, before Node.js 22.8. */
+/**
+ * Returns the event loop's iteration count. Before Node.js 22.8 it returns NaN, which equals
+ * nothing.
+ */
 function turnOfLoop(): number {
   const { uvMetricsInfo } = performance.nodeTiming as Partial<typeof performance.nodeTiming>;
   return uvMetricsInfo?.loopCount ?? NaN;
 }
 
 function setTimer(delayMs: number, callback: () => void): Timer {
-  // At once means in the next turn of the loop; Node's shortest timer takes a millisecond.
+  // A zero delay means the next event loop turn, because the shortest Node.js timer takes a
+  // millisecond.
   if (delayMs <= 0) {
     const immediate = setImmediate(callback);
     return { cancel: () => clearImmediate(immediate) };
@@ -78,7 +89,8 @@ function setTimer(delayMs: number, callback: () => void): Timer {
     const left = Math.ceil(due - performance.now());
     handle = setTimeout(fire, Math.min(Math.max(left, 0), NODE_TIMER_MS_MAX));
   };
-  // Node counts whole milliseconds of its loop's clock, so it may fire up to 1 ms early: the port promises "or later".
+  // Node.js rounds to whole milliseconds and may fire up to 1 ms early, but the `Clock` port
+  // promises never to be early.
   const fire = (): void => (performance.now() < due ? arm() : callback());
   arm();
   return { cancel: () => clearTimeout(handle) };

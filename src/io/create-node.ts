@@ -1,4 +1,7 @@
-/** A node inside another program: the same node as `node dist/node.js`, plus functions of that program as modules. */
+/**
+ * Embeds a node in another program. It is the same node as `node dist/node.js`, and can also run
+ * the program's functions as modules.
+ */
 import { checkGiven } from '../options/given.ts';
 import { checkTiming, timingProfiles } from '../options/timing.ts';
 import { defaultOptions, type NodeOptions } from '../options.ts';
@@ -9,13 +12,21 @@ import { startNode } from './start.ts';
 
 export interface CreateNodeOptions extends Partial<NodeOptions> {
   /**
-   * Functions by name; modules with `call: NAME` run them in this process, in parallel up to `slots`. They cannot be
-   * killed, only asked to stop by their AbortSignal, so a module that is effectful or has a limit may not use one.
+   * Functions by name. A module with `call: NAME` runs one in this process, up to `slots` in
+   * parallel. A function cannot be killed, only signalled through its AbortSignal, so modules that
+   * are effectful or have a limit may not use one.
    */
   readonly modules?: Readonly<Record<string, ModuleFunction>>;
-  /** Told what happens. @default nobody */
+  /**
+   * Receives the node's log events.
+   * @default none
+   */
   readonly observer?: Observer;
-  /** Serve the API (loopback and the data directory's socket) for the CLI and browsers. @default true */
+  /**
+   * Whether to serve the HTTP API, on loopback and on the data directory's socket, for the CLI and
+   * browsers.
+   * @default true
+   */
   readonly http?: boolean;
 }
 

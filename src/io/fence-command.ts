@@ -1,6 +1,6 @@
 /**
- * `--fence COMMAND`: switches a machine off, or finds out that it is off, by a smart plug, its management board or a hypervisor. The
- * exit code 0 counts as the word of somebody who has seen it.
+ * Runs `--fence COMMAND`, which powers a node off or checks that it is off, for example through a
+ * smart plug, a BMC or a hypervisor. Exit code 0 has the same effect as `skein node vouch`.
  */
 import { exec } from 'node:child_process';
 import type { EnsureOff } from '../ports/power.ts';

@@ -1,4 +1,4 @@
-/** Modes and times of files, as lists of files tell them and as they are put on a disk. */
+/** Reads and applies the permissions and modification times that file lists record. */
 import type { BigIntStats } from 'node:fs';
 import { chmod, utimes } from 'node:fs/promises';
 import { marksOf } from '../core/cell/spec/files.ts';
@@ -6,7 +6,7 @@ import type { FileMarks } from '../core/cell/spec/types.ts';
 
 const windows = process.platform === 'win32';
 
-/** The modes that files have of which none is known. */
+/** The default modes for files without recorded metadata. */
 const FILE_MODE = 0o644;
 const PROGRAM_MODE = 0o755;
 
@@ -14,7 +14,10 @@ export function readMarks(stats: BigIntStats): FileMarks {
   return marksOf(stats, windows);
 }
 
-/** The mode last: it may take the right to do anything else. Throws file-system errors. */
+/**
+ * Applies metadata to a file. The mode is set last, because it may remove needed permissions.
+ * Throws file system errors.
+ */
 export async function mark(
   file: string,
   { executable, marks }: { readonly executable: boolean; readonly marks?: FileMarks | undefined },
@@ -27,8 +30,8 @@ export async function mark(
 }
 
 /**
- * Time of last change as the system takes it: the next number that is not before that microsecond. Of one that is, all that
- * is left is the microsecond before.
+ * Converts microseconds to fractional seconds for `utimes`. It rounds up, because a float just
+ * below the exact value would be truncated to the previous microsecond.
  */
 export function secondsOf(changedUs: number): number {
   const seconds = changedUs / 1e6;

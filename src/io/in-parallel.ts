@@ -1,7 +1,10 @@
-/** File operations at a time: enough to keep the system's threads busy. */
+/** The default number of concurrent file operations, enough to keep the thread pool busy. */
 const PARALLEL = 16;
 
-/** Does the same for each item, some at a time. Rejects with the first error: nothing is begun after it, what was under way ends by itself. */
+/**
+ * Runs `work` for each item with bounded concurrency. It rejects with the first error; no further
+ * items are started, and running ones are not awaited.
+ */
 export async function inParallel<T>(
   items: readonly T[],
   work: (item: T) => Promise<void>,

@@ -1,8 +1,11 @@
-/** Long work in pieces, each in a turn of the event loop of its own: what else the node has to do comes in between. */
+/**
+ * Runs long work in slices and yields to the event loop between them, so that the node stays
+ * responsive.
+ */
 import { Slice, STEPS_PER_SLICE } from '../core/lib/slice.ts';
 import { paced } from './pace.ts';
 
-/** Rejects with what `work` throws. */
+/** Rejects if `work` throws. */
 export async function inSlices<T>(work: (slice: Slice) => Generator<undefined, T>): Promise<T> {
   const slice = new Slice(STEPS_PER_SLICE);
   const generator = work(slice);

@@ -1,4 +1,4 @@
-/** Reads a node's log from its data directory without the node: what it recorded, independent of what it says. */
+/** Reads the Raft log of a stopped node, to check what it recorded independently of its API. */
 import { moduleName } from '../core/cell/state/accessors.ts';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,7 +12,7 @@ import { restoreImage } from '../runtime/member/snapshot-image.ts';
 import { recoverLog } from '../runtime/storage/recover.ts';
 import { FolderDisk } from './disk/disk.ts';
 
-/** A result that the log says was accepted. */
+/** A module result that the log records as accepted. */
 export interface RecordedResult {
   readonly runId: string;
   readonly module: string;
@@ -21,19 +21,22 @@ export interface RecordedResult {
 }
 
 export interface OfflineLog {
-  /** First and last index that the files hold as entries; 0 and 0 for none. */
+  /** The first and last index of the stored entries; both are 0 if there are none. */
   readonly first: number;
   readonly last: number;
-  /** Term and bytes of an entry, for comparison with another node's log. */
+  /** Returns the term and bytes of an entry, for comparison with another node's log. */
   readonly entry: (
     index: number,
   ) => { readonly term: Term; readonly bytes: Uint8Array } | undefined;
-  /** Accepted results in log order, up to and with `upTo`. A snapshot hides the ones before it. */
+  /**
+   * Returns the accepted results in log order, up to and including index `upTo`. Results before a
+   * snapshot are not included.
+   */
   readonly results: (upTo?: number) => RecordedResult[];
   readonly damaged: string;
 }
 
-/** @param dataDir of a node that does not run any more. */
+/** @param dataDir The data directory of a stopped node. */
 export function readOfflineLog(dataDir: string): OfflineLog {
   const folder = join(dataDir, 'log');
   const recovered = existsSync(folder) ? recoverLog(new FolderDisk(folder)) : undefined;
@@ -77,7 +80,7 @@ function replay(state: CellState, entries: readonly Entry[], upTo: number): Reco
   return recorded;
 }
 
-/** Last index up to which two logs hold the same entries, of those that both hold. */
+/** Returns the last index up to which two logs agree, within the range that both contain. */
 export function agreement(a: OfflineLog, b: OfflineLog): number {
   let index = Math.max(a.first, b.first);
   for (; ; index += 1) {

@@ -1,6 +1,6 @@
 /**
- * Long work of all who are served at a time, spread over the turns of the event loop: fifty readers of a large run hold it up no
- * longer than one.
+ * A shared budget of work per event loop turn, so that fifty clients reading a large run block the
+ * loop no longer than one.
  */
 import { setImmediate } from 'node:timers/promises';
 import { STEPS_PER_SLICE } from '../core/lib/slice.ts';
@@ -8,7 +8,7 @@ import { STEPS_PER_SLICE } from '../core/lib/slice.ts';
 let left = STEPS_PER_SLICE;
 let nextTurn: Promise<void> | undefined;
 
-/** Waits until so many steps (`Slice`) may be taken. */
+/** Waits until the budget allows more work, then charges `steps` (see `Slice`) to it. */
 export async function paced(steps: number): Promise<void> {
   while (left <= 0) await (nextTurn ??= turn());
   left -= steps;

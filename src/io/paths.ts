@@ -1,4 +1,4 @@
-/** Where things lie on this machine: data folders and the socket of each. */
+/** The default locations of data directories, caches and sockets. */
 import { createHash } from 'node:crypto';
 import { readdirSync } from 'node:fs';
 import { homedir, tmpdir, userInfo } from 'node:os';
@@ -6,14 +6,16 @@ import { join, resolve } from 'node:path';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Plain starts on one machine take the folders `0`, `1`, … in turn; more nodes than this need --data-dir. */
+/** Nodes without `--data-dir` use the directories `0`, `1`, … in turn, up to this number. */
 export const SLOT_FOLDERS_MAX = 64;
-/** Linux takes 107 bytes for the path of a unix socket, macOS 103. */
+/** Linux allows 107 bytes in a Unix socket path, and macOS 103. */
 const SOCKET_PATH_BYTES_MAX = 100;
-/** In the data folder. */
+/** The name of the socket in the data directory. */
 export const SOCKET_NAME = 'node.sock';
 
-/** `$XDG_DATA_HOME/skein`, by default under `~/.local/share` (`%LOCALAPPDATA%` on Windows). */
+/**
+ * Returns `$XDG_DATA_HOME/skein`, by default under `~/.local/share` (`%LOCALAPPDATA%` on Windows).
+ */
 export function dataRoot(env: Environment = process.env): string {
   const set = env['XDG_DATA_HOME'];
   if (set !== undefined && set !== '') return join(set, 'skein');
@@ -22,7 +24,10 @@ export function dataRoot(env: Environment = process.env): string {
   return join(env['HOME'] ?? homedir(), '.local', 'share', 'skein');
 }
 
-/** What may be lost: `$XDG_CACHE_HOME/skein`, by default under `~/.cache` (`%LOCALAPPDATA%` on Windows). */
+/**
+ * Returns `$XDG_CACHE_HOME/skein`, by default under `~/.cache` (`%LOCALAPPDATA%` on Windows). Its
+ * contents are disposable.
+ */
 export function cacheRoot(env: Environment = process.env): string {
   const set = env['XDG_CACHE_HOME'];
   if (set !== undefined && set !== '') return join(set, 'skein');
@@ -35,7 +40,7 @@ export function slotFolder(env: Environment, slot: number): string {
   return join(dataRoot(env), String(slot));
 }
 
-/** Default data folders that there are below `root`, by number. */
+/** Returns the names of the default data directories under `root`, in numeric order. */
 export function slotNames(root: string): string[] {
   try {
     return readdirSync(root)
@@ -43,14 +48,15 @@ export function slotNames(root: string): string[] {
       .toSorted((a, b) => Number(a) - Number(b))
       .slice(0, SLOT_FOLDERS_MAX);
   } catch {
-    // No folder: no node has ever run here.
+    // The directory does not exist if no node has run here yet.
     return [];
   }
 }
 
 /**
- * The socket that is both the lock of a data folder and the door for the local CLI. It lies in the folder, or, when that
- * path is too long for a socket, in a private folder of this user under a name made of the path.
+ * Returns the path of the socket that locks a data directory and serves the local CLI. It is in the
+ * data directory unless that path is too long; then it is in a private directory, named after a
+ * hash of the path.
  */
 export function socketPathOf(dataDir: string, env: Environment = process.env): string {
   const folder = resolve(dataDir);
@@ -61,7 +67,10 @@ export function socketPathOf(dataDir: string, env: Environment = process.env): s
   return join(privateFolder(env), `${name}.sock`);
 }
 
-/** Folder of sockets with long paths. Its name is known to all, so it is used only when nobody else can write there. */
+/**
+ * Returns the directory for the sockets of long paths. Its name is predictable, so it is used only
+ * if no other user can write to it.
+ */
 function privateFolder(env: Environment): string {
   const runtime = env['XDG_RUNTIME_DIR'];
   return runtime === undefined || runtime === ''

@@ -1,6 +1,7 @@
 /**
- * Whose process is at the other end of a TCP connection within this machine. Linux lists all sockets of the network
- * namespace with their owners; a client's own row has the addresses of ours, swapped. Other systems do not tell.
+ * Finds the user at the other end of a local TCP connection. Linux lists all sockets of the network
+ * namespace with their owners, and the client's row has our addresses swapped. Other systems are
+ * not supported.
  */
 import { closeSync, openSync, readFileSync, readSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
@@ -13,7 +14,7 @@ export type SocketEnds = Pick<
   'remoteAddress' | 'remotePort' | 'localAddress' | 'localPort'
 >;
 
-/** In the order in which they are read. */
+/** The paths of the kernel's socket tables, in the order in which they are read. */
 interface Tables {
   readonly tcp: string;
   readonly tcp6: string;
@@ -26,12 +27,15 @@ interface Question {
 
 const TABLES: Tables = { tcp: '/proc/net/tcp', tcp6: '/proc/net/tcp6' };
 const READ_BYTES = 64 * 1024;
-/** Longest that a long table keeps the event loop at a time. */
+/** Reading a long table yields to the event loop after this long. */
 const TURN_MS = 2;
-/** The first 96 bits of an IPv4 address that an IPv6 socket uses. */
+/** The prefix of an IPv4-mapped IPv6 address. */
 const MAPPED_PREFIX = '::ffff:';
 const LISTENING = '0A';
-/** Of a connection that still has a process: ESTABLISHED, FIN_WAIT1, FIN_WAIT2, CLOSE_WAIT. */
+/**
+ * The TCP states in which a connection still has a process: ESTABLISHED, FIN_WAIT1, FIN_WAIT2,
+ * CLOSE_WAIT.
+ */
 const connectedStates: ReadonlySet<string> = new Set(['01', '04', '05', '08']);
 
 export class PeerUsers {
@@ -45,8 +49,9 @@ export class PeerUsers {
   }
 
   /**
-   * The user id of the process that made the connection, looked up once a socket. Undefined: it is on another machine
-   * or in another container, it has ended, or the system does not tell.
+   * Returns the uid of the process that opened the connection, cached per socket. It is undefined
+   * if the process is on another host or in another container, has exited, or the system is not
+   * Linux.
    */
   userOf(socket: SocketEnds): Promise<number | undefined> {
     let known = this.#known.get(socket);
@@ -66,7 +71,10 @@ export class PeerUsers {
     });
   }
 
-  /** One reader at a time: whoever asks meanwhile shares the next reading, since a table may be long. */
+  /**
+   * Serves all pending lookups. Tables can be long, so lookups that arrive during a scan share the
+   * next scan.
+   */
   async #readAll(): Promise<void> {
     this.#reading = true;
     while (this.#waiting.length > 0) {
@@ -83,7 +91,7 @@ export class PeerUsers {
           questions.delete(question);
           question.answer(uid);
         };
-        // A table that cannot be read answers nothing: whoever asks is not trusted then.
+        // If a table is unreadable, the uid stays unknown and the client is not trusted.
         if (wanted.size > 0) await search(this.#tables[table], wanted, found).catch(() => {});
       }
       for (const { answer } of questions) answer(undefined);
@@ -93,8 +101,8 @@ export class PeerUsers {
 }
 
 /**
- * Reads a table until all that is wanted has been found. The kernel gives 4 KiB at a time and never waits for a disk, so
- * reading here costs a fifth of what a thread would; other work is let in between.
+ * Scans a table until all wanted rows are found, yielding regularly. The reads are synchronous: the
+ * kernel returns 4 KiB at a time without disk I/O, so this costs a fifth of using the thread pool.
  */
 async function search(
   file: string,
@@ -128,13 +136,19 @@ async function search(
   }
 }
 
-/** A socket whose process is gone is listed as one of root without an inode: that must not count. */
+/**
+ * Returns the uid of a row. An orphaned socket is listed as root's with inode 0, and must not
+ * count.
+ */
 function ownerOf(line: string): number | undefined {
   const [, , , state = '', , , , uid, , inode = '0'] = line.trim().split(/ +/);
   return connectedStates.has(state) && inode !== '0' ? Number(uid) : undefined;
 }
 
-/** Users whose processes listen on a TCP port of this machine; none when nobody does or the system does not tell. */
+/**
+ * Returns the uids of the processes that listen on a local TCP port. The list is empty if there are
+ * none or the system is not Linux.
+ */
 export function listeningUsers(port: number): number[] {
   const end = `:${hex(port, 4).toUpperCase()}`;
   return Object.values(TABLES).flatMap((file) => {
@@ -153,7 +167,10 @@ function linesOf(file: string): string[] {
   }
 }
 
-/** How the other end's row begins; IPv4 may be written in either table, depending on the socket of the client. */
+/**
+ * Returns the address columns of the client's row in each table. An IPv4 connection can be in
+ * either, depending on the client's socket.
+ */
 function keysOf(socket: SocketEnds): Question['keys'] | undefined {
   const { remoteAddress, remotePort, localAddress, localPort } = socket;
   if (remoteAddress === undefined || localAddress === undefined) return undefined;
@@ -172,7 +189,7 @@ function keysOf(socket: SocketEnds): Question['keys'] | undefined {
   return undefined;
 }
 
-/** Without the zone of a link-local address, and IPv4 as such. */
+/** Removes the zone and any IPv4-mapped prefix from an address. */
 function bare(address: string): string {
   const text = address.replace(/%.*$/, '').toLowerCase();
   return text.startsWith(MAPPED_PREFIX) && isIPv4(text.slice(MAPPED_PREFIX.length))
@@ -202,7 +219,7 @@ function words6(address: string): string {
   return [0, 4, 8, 12].map((at) => word(bytes.slice(at, at + 4))).join('');
 }
 
-/** Four bytes of an address, as the kernel prints them: a number in the machine's own order. */
+/** Formats four address bytes as the kernel does: as one hex number in host byte order. */
 function word(bytes: readonly number[]): string {
   const ordered = endianness() === 'LE' ? bytes.toReversed() : bytes;
   return ordered.map((byte) => hex(byte, 2)).join('');
@@ -213,9 +230,9 @@ function hex(value: number, digits: number): string {
 }
 
 /**
- * Users whose programs may do what this process may do: its own, and root. In a user namespace (rootless containers)
- * numbers mean less: 0 is also who forwards connections from outside, and the overflow id is everybody unknown.
- * Empty: nobody can be told from others here.
+ * Returns the uids that need no token: this process's own, and root. In a user namespace (rootless
+ * containers), uid 0 also forwards outside connections and the overflow uid stands for all unmapped
+ * users, so neither is trusted. The set is empty if users cannot be identified.
  */
 export async function trustedUsers(): Promise<ReadonlySet<number>> {
   if (process.platform !== 'linux' || process.geteuid === undefined) return new Set();

@@ -1,16 +1,16 @@
-/** What the system allows a process (`ulimit`), as Linux tells it. Elsewhere nothing is known. */
+/** Reads the resource limits of a process (`ulimit`). They are available only on Linux. */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
 export interface Limit {
-  /** In force; the process may raise it as far as the other. Infinity = none. */
+  /** The effective limit, which the process may raise up to `hard`. Infinity means unlimited. */
   readonly soft: number;
   readonly hard: number;
 }
 
 export interface ProcessLimits {
   readonly openFiles: Limit | undefined;
-  /** Processes and threads of one user together. It does not bind root. */
+  /** The limit on all processes and threads of one user. It does not apply to root. */
   readonly processes: Limit | undefined;
 }
 
@@ -28,14 +28,14 @@ function limitIn(text: string, name: string): Limit | undefined {
   return found === null ? undefined : { soft: value(found[1]), hard: value(found[2]) };
 }
 
-/** How many more processes and threads this one may have beside it; Infinity where nothing is known. */
+/** Returns how many more processes and threads can be started, or Infinity if that is unknown. */
 export function processesLeft(): number {
   const user = process.getuid?.() ?? 0;
   const limit = user === 0 ? Infinity : (limitsOf('self').processes?.soft ?? Infinity);
   return Math.min(limit === Infinity ? Infinity : limit - threadsOf(user), leftInGroup());
 }
 
-/** Of a service or a container. */
+/** Returns how many more processes the cgroup of the service or container allows. */
 function leftInGroup(): number {
   const group = /^0::(.*)$/m.exec(textOf('/proc/self/cgroup'))?.[1] ?? '/';
   const folder = join('/sys/fs/cgroup', group);
@@ -52,13 +52,13 @@ function threadsOf(user: number): number {
       if (statSync(`/proc/${name}`).uid === user)
         count += Number(/^Threads:\s*(\d+)$/m.exec(textOf(`/proc/${name}/status`))?.[1] ?? 0);
     } catch {
-      // It ended meanwhile.
+      // The process exited during the scan.
     }
   }
   return count;
 }
 
-/** @returns '' when it cannot be read. */
+/** Returns the content of a file, or '' if it cannot be read. */
 export function textOf(file: string): string {
   try {
     return readFileSync(file, 'latin1');

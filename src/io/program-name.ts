@@ -1,9 +1,10 @@
-/** How this program is called here: a line that people are to type has to work where they type it. */
+/** Determines how this program is invoked, so that suggested commands work as printed. */
 import { basename } from 'node:path';
 
 /**
- * `skein` where it is installed, else what runs it from a checkout.
- * @param script as it was started. @param code where this code lies.
+ * Returns `skein` for an installed package, or the command that runs a source checkout.
+ * @param script The path with which the program was started.
+ * @param code The URL of this module.
  */
 export function programName(script = process.argv[1] ?? '', code = import.meta.url): string {
   const isInstalled = /[\\/]node_modules[\\/]/.test(code) || /^skein(\.|$)/.test(basename(script));

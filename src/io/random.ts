@@ -1,7 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import type { Random } from '../ports/random.ts';
 
-/** `bytes` from the system's generator; `float` only spreads things out in time and needs no secrecy. */
+/**
+ * Returns the real `Random` port. `bytes` is cryptographically secure; `float` is only for jitter
+ * and is not.
+ */
 export function realRandom(): Random {
   return { float: () => Math.random(), bytes: (length) => new Uint8Array(randomBytes(length)) };
 }

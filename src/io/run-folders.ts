@@ -1,6 +1,6 @@
-/** Where the files of a run go that somebody takes home: MODULE/OUTPUT/…, whatever modules, outputs and files are called. */
+/** Maps the artifacts of a downloaded run to safe paths of the form MODULE/OUTPUT/…. */
 
-/** What is known of the run, beside the folders of its modules. */
+/** The file with the run's details, stored beside the module directories. */
 export const RUN_FILE = 'run.json';
 
 interface NamedModule {
@@ -10,8 +10,9 @@ interface NamedModule {
 }
 
 /**
- * The folder of each module, items in the folder of their module, in their order. Names that would be the same folder (`a/b` and
- * `a_b`) get different ones, whichever modules are asked for.
+ * Returns the directory of each module. Items get numbered subdirectories of their parent. Names
+ * that would collide (`a/b` and `a_b`) get distinct directories, regardless of which modules are
+ * downloaded.
  */
 export function foldersOf(modules: readonly NamedModule[]): Map<string, string> {
   const folders = new Map<string, string>();
@@ -36,17 +37,20 @@ export function foldersOf(modules: readonly NamedModule[]): Map<string, string> 
   return folders;
 }
 
-/** Names come from others: whatever they are, they stay below the folder. */
+/** Sanitises an untrusted name, so that it cannot escape its parent directory. */
 export function folderName(name: string): string {
   return /^\.{0,2}$/.test(name) ? `_${name}` : name.replaceAll(/[/\\\0]/g, '_');
 }
 
-/** The same of a path. */
+/** Sanitises each component of an untrusted path. */
 export function safePath(file: string): string {
   return file.split('/').map(folderName).join('/');
 }
 
-/** One module with its items, or all of them. @param find who knows what else people call it, and the beginnings of names. */
+/**
+ * Returns the wanted module with its items, or all modules if `wanted` is undefined.
+ * @param find Resolves display names and name prefixes.
+ */
 export async function modulesCalled<T extends Pick<NamedModule, 'name' | 'item'>>(
   { moduleList }: { readonly moduleList: readonly T[] },
   wanted: string | undefined,

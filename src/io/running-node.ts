@@ -1,27 +1,30 @@
-/** A node that was started: what the process entry and embedding programs hold on to. */
+/** The handle of a started node, used by the CLI and by embedding programs. */
 import type { NodeId } from '../core/lib/ids.ts';
 import type { NodeOptions } from '../options.ts';
 import type { Observer } from '../ports/observer.ts';
 import type { NodeApi } from '../runtime/api.ts';
 import type { NodeBlobs } from './blobs/node-blobs.ts';
 
-/** `drain`: finish or hand back, leave the cell, end. `now`: hand back and end at once. */
+/**
+ * `drain` finishes or requeues running modules, leaves the cell and stops. `now` requeues them and
+ * stops at once.
+ */
 export type StopMode = 'drain' | 'now';
 
 export interface JoinLine {
-  /** What to type on another machine, without the key: safe to log. */
+  /** The command that adds another node. It omits the key, so it is safe to log. */
   readonly text: string;
   /**
-   * The same with `SKEIN_KEY=…` in front. Set only when this start has made a new key, which is the one time it is
-   * shown unasked; later `skein key show` tells it.
+   * The command prefixed with `SKEIN_KEY=…`. It is set only if this start generated the key;
+   * afterwards, `skein key show` prints it.
    */
   readonly textWithKey?: string;
 }
 
 export interface NodeExit {
-  /** Process exit code: 0 after a stop that was asked for. */
+  /** The process exit code, which is 0 after a requested stop. */
   readonly code: number;
-  /** Why the node ended by itself. */
+  /** The error that made the node stop by itself. */
   readonly error?: Error;
 }
 
@@ -31,25 +34,25 @@ export interface RunningNode {
   readonly nodeId: NodeId;
   readonly name: string;
   readonly clusterName: string;
-  /** Multiaddrs on which others can reach this node. */
+  /** The multiaddrs at which other nodes can reach this node. */
   readonly addresses: readonly string[];
-  /** One per address that another machine may use, best first. */
+  /** One join command per address that another host could use, best first. */
   readonly joinLines: readonly JoinLine[];
-  /** `http://127.0.0.1:8080`; '' when HTTP over TCP is off. */
+  /** For example `http://127.0.0.1:8080`, or '' if HTTP over TCP is disabled. */
   readonly httpUrl: string;
-  /** Who gets in there, in words; '' when HTTP over TCP is off. */
+  /** A description of who may use the HTTP API, or '' if HTTP over TCP is disabled. */
   readonly httpAccess: string;
-  /** The token that others need, when this start has made it: the one time it is shown unasked. Secret. */
+  /** The HTTP token, set only if this start generated it and clients will need it. Secret. */
   readonly newHttpToken?: string;
   readonly socketPath: string;
   readonly dataDir: string;
-  /** Idempotent; a `now` overtakes a `drain` that is under way. */
+  /** Stops the node. Idempotent; `now` overrides a `drain` in progress. */
   stop(mode: StopMode): Promise<void>;
-  /** Resolves when the node has ended, however that came about. Never rejects. */
+  /** Resolves when the node has stopped for any reason. Never rejects. */
   readonly exited: Promise<NodeExit>;
 }
 
-/** What the process entry hands in beside the options. */
+/** The dependencies that the CLI passes in addition to the options. */
 export interface StartExtra {
   readonly observer: Observer;
 }

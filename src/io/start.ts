@@ -1,6 +1,7 @@
 /**
- * Puts a real node together: data directory, keys, transport, disk, executor, runtime, HTTP. Every refusal comes before
- * the first socket opens to others, and what was opened is closed again when a later step fails.
+ * Assembles a real node: data directory, keys, transport, disk, executor, runtime and HTTP. All
+ * validation happens before the first network socket opens, and everything opened is closed again
+ * if a later step fails.
  */
 import { availableParallelism, hostname } from 'node:os';
 import { join } from 'node:path';
@@ -47,19 +48,25 @@ import { SubmissionThreads } from './submissions/threads.ts';
 import { realRandom } from './random.ts';
 import type { JoinLine, NodeExit, RunningNode, StopMode } from './running-node.ts';
 
-/** Characters of the peer id in a default name; its end, since its beginning is the same for all. */
+/**
+ * The number of node ID characters in a default name. They come from the end, because all IDs start
+ * alike.
+ */
 const NAME_ID_LENGTH = 6;
 const LOAD_EVERY_MS = 2000;
-/** Processes for TypeScript modules. */
+/** Caps the pool of processes for TypeScript modules, unless the host has more cores. */
 const POOLED_MAX = 64;
 
 export interface StartExtras {
   readonly observer: Observer;
-  /** Functions of the embedding program, by name. */
+  /** The functions of the embedding program, by name. */
   readonly modules?: Readonly<Record<string, ModuleFunction>>;
-  /** Instead of probing this machine. */
+  /** Capabilities to use instead of detecting them. */
   readonly capabilities?: Capabilities;
-  /** false: no HTTP at all. @default true */
+  /**
+   * Whether to serve HTTP.
+   * @default true
+   */
   readonly http?: boolean;
 }
 
@@ -74,25 +81,25 @@ export async function startNode(options: NodeOptions, extras: StartExtras): Prom
   }
 }
 
-/** What is settled before anything opens to others. */
+/** Everything that is determined before the node opens a network socket. */
 interface Basis {
   readonly options: NodeOptions;
   readonly extras: StartExtras;
   readonly key: ClusterKey;
   readonly dataDir: DataDir;
   readonly identity: NodeKey;
-  /** Undefined for a node without HTTP. */
+  /** Undefined if the node serves no HTTP. */
   readonly access: HttpAccess | undefined;
   readonly name: string;
   readonly clock: Clock;
   readonly troubles: Troubles;
   readonly slots: number;
   readonly capabilities: Capabilities;
-  /** Closes what was opened so far, in the order in which it was opened. */
+  /** The cleanup functions for everything opened so far, in opening order. */
   readonly opened: Array<() => unknown>;
 }
 
-/** The parts of a node that reach the network, the disk and other processes. */
+/** The parts of a node that access the network, the disk and other processes. */
 interface Ports {
   readonly transport: Libp2pTransport;
   readonly blobStore: FolderBlobStore;
@@ -143,7 +150,7 @@ async function assemble(
           ...listen,
         });
   if (http !== undefined) opened.push(() => http.close());
-  // The first beacon tells it already.
+  // Set the load before starting, so that the first beacon includes it.
   runtime.setLoad(loadAverage());
   runtime.start();
   const missing = new MissingFiles(blobStore, runtime.blobs, observer);
@@ -177,7 +184,10 @@ async function assemble(
   };
 }
 
-/** Tells the runtime how busy this machine is, and the transport whether the node still looks for others. */
+/**
+ * Periodically reports the host's load to the runtime, and updates whether the transport is looking
+ * for a cluster.
+ */
 function watchLoad(
   runtime: NodeRuntime,
   transport: Libp2pTransport,
@@ -191,7 +201,10 @@ function watchLoad(
   return setInterval(observe, LOAD_EVERY_MS).unref();
 }
 
-/** Every refusal for what the user asked comes from here. */
+/**
+ * Loads the keys, locks the data directory and detects capabilities. Invalid settings are rejected
+ * here.
+ */
 async function settle(
   options: NodeOptions,
   extras: StartExtras,
@@ -300,14 +313,15 @@ async function openPorts(
   return { transport, blobStore, executor };
 }
 
-/** @param exited called when the node has to end by itself. */
+/** @param exited Called when the node has to stop by itself. */
 function createRuntime(
   { options, extras: { observer }, dataDir, name, clock, troubles, capabilities }: Basis,
   { transport, blobStore, executor }: Ports,
   exited: (exit: NodeExit) => void,
 ): NodeRuntime {
   const logDir = openLogFolder(dataDir.path);
-  // A disk that failed must not be answered for: the runtime falls silent at once, the rest is tidied up after it.
+  // After a disk failure the node must not acknowledge anything, so the runtime stops at once and
+  // cleanup follows.
   const fatal = (error: Error): void => {
     runtime.stop();
     exited({ code: 1, error });
@@ -367,7 +381,10 @@ async function accessOf(
   return httpAccess(token, options.httpHost);
 }
 
-/** As many functions as there are slots may wait for something at once, but a process costs memory. */
+/**
+ * Returns the size of the process pool. Every slot may hold a waiting function, but each process
+ * costs memory, so the pool is capped.
+ */
 function pooledMax(slots: number): number {
   return Math.max(availableParallelism(), Math.min(slots, POOLED_MAX));
 }
@@ -383,7 +400,11 @@ interface Parts {
   readonly timers: readonly NodeJS.Timeout[];
 }
 
-/** @param closed when the node has ended, for whatever reason: a stop asked for during or after that has nothing to add. */
+/**
+ * Creates the `stop` method.
+ * @param closed Resolves when the node has stopped for any reason; every call to `stop` waits for
+ * it.
+ */
 function stopper(
   parts: Parts,
   exited: (exit: NodeExit) => void,
@@ -404,7 +425,7 @@ function stopper(
 
 const closing = new WeakMap<Parts, Promise<void>>();
 
-/** HTTP goes first, so that nobody asks a node that is no more; the lock last. */
+/** Closes HTTP first, so that no request reaches a stopped node, and releases the lock last. */
 function closeAll(parts: Parts): Promise<void> {
   let under = closing.get(parts);
   if (under === undefined) {

@@ -1,23 +1,24 @@
 /**
- * Writes zip archives while they are read, with files as they are: most of those that take room are compressed already, and so
- * the length is known before. More than 65,535 files and more than 4 GiB are allowed (APPNOTE 6.3.10, zip64).
+ * Streams zip archives. Files are stored uncompressed: most large files are compressed already, and
+ * the archive's length is then known in advance. Zip64 (APPNOTE 6.3.10) allows more than 65,535
+ * files and more than 4 GiB.
  */
 import zlib from 'node:zlib';
 
 export interface ZipEntry {
-  /** With `/`; at its end for a folder. */
+  /** The path with `/` as the separator. A directory ends with `/`. */
   readonly path: string;
   readonly size: number;
-  /** As of POSIX, with the type of the file. */
+  /** The POSIX mode, including the file type bits. */
   readonly mode: number;
   readonly changed: Date;
   readonly open: () => Promise<AsyncIterable<Uint8Array>>;
 }
 
-/** From here on a number has no room in the old fields. */
+/** Values from these limits upwards need zip64 fields. */
 const MAX_32 = 0xffffffff;
 const MAX_16 = 0xffff;
-/** The checksum follows the bytes; names are UTF-8. */
+/** The CRC follows the data, and names are UTF-8. */
 const FLAGS = 0x0808;
 const VERSION = 20;
 const VERSION_64 = 45;
@@ -25,10 +26,10 @@ const MADE_ON_UNIX = 0x0300;
 const FOLDER = 0x10;
 const TIME_BYTES = 9;
 
-/** Types say that it is always there; Node.js 22.0 and 22.1 say otherwise. */
+/** The type declarations include `zlib.crc32`, but Node.js 22.0 and 22.1 lack it. */
 const crc32 = (zlib as { readonly crc32?: typeof ownCrc32 }).crc32 ?? ownCrc32;
 
-/** Eight times slower. */
+/** A fallback for `zlib.crc32`, which is eight times faster. */
 export function ownCrc32(bytes: Uint8Array, before = 0): number {
   let crc = ~before;
   for (const byte of bytes) {
@@ -44,7 +45,10 @@ interface Written {
   readonly crc: number;
 }
 
-/** @throws Error when an entry has not the size that it was said to have: the archive is cut off there. */
+/**
+ * @throws Error if an entry does not have its declared size. The archive is truncated at that
+ * point.
+ */
 export async function* zip(entries: readonly ZipEntry[]): AsyncGenerator<Uint8Array, void, void> {
   const written: Written[] = [];
   let offset = 0;
@@ -74,7 +78,7 @@ export async function* zip(entries: readonly ZipEntry[]): AsyncGenerator<Uint8Ar
   yield ending(written.length, start, offset - start);
 }
 
-/** Of the archive that `zip` makes of them. */
+/** Returns the length of the archive that `zip` produces for these entries. */
 export function zipLength(entries: readonly ZipEntry[]): number {
   let offset = 0;
   let central = 0;
@@ -145,7 +149,10 @@ function longNumbers(...numbers: readonly number[]): Buffer {
   return bytes;
 }
 
-/** In seconds since 1970, which the old field cannot say: it knows neither odd seconds nor where on earth it was made. */
+/**
+ * Returns the extended timestamp field in seconds since 1970. The DOS field has neither odd seconds
+ * nor a time zone.
+ */
 function timeOf(changed: Date): Buffer {
   const bytes = Buffer.alloc(TIME_BYTES);
   bytes.writeUInt16LE(0x5455, 0);
@@ -162,7 +169,10 @@ function dosTime(time: Date): number {
   return day * 2 ** 16 + clock;
 }
 
-/** @param size of the central directory, which begins at `offset`. */
+/**
+ * Returns the records that end the archive.
+ * @param size The size of the central directory, which starts at `offset`.
+ */
 function ending(count: number, offset: number, size: number): Buffer {
   const end = Buffer.alloc(22);
   end.writeUInt32LE(0x06054b50, 0);

@@ -1,4 +1,4 @@
-/** Single steps on the files of the folder of blobs. */
+/** Low-level file operations for the blob directory. */
 import fs from 'node:fs';
 import { chmod, open, rename, utimes } from 'node:fs/promises';
 import type { BlobDone } from '../../ports/blobs.ts';
@@ -31,20 +31,23 @@ export function readAt(
   );
 }
 
-/** @param sealed it was sealed before it was read. */
+/**
+ * Moves `file` to `target`, read-only and sealed.
+ * @param sealed Whether the file was already sealed before it was hashed.
+ */
 export async function moveTo(target: string, file: string, sealed = false): Promise<void> {
   try {
-    // A module may be given the file itself, by a link: nobody writes to it any more.
+    // Stored files are read-only, because modules may get them as hard links.
     await chmod(file, 0o400);
     if (!sealed) await utimes(file, new Date(), SEAL);
     await rename(file, target);
   } catch (error) {
-    // Moved by a try before, whose end did not come.
+    // An earlier attempt may have moved the file and then been interrupted.
     if (codeOf(error as Error) !== 'ENOENT' || !fs.existsSync(target)) throw error;
   }
 }
 
-/** Windows opens no folders for syncing; its rename is journaled. */
+/** Syncs a directory. Windows cannot open directories for syncing, but journals its renames. */
 export async function syncFolder(folder: string): Promise<void> {
   if (process.platform === 'win32') return;
   const handle = await open(folder, 'r');

@@ -1,4 +1,7 @@
-/** The `BlobStore` port on a folder: `whole/<cid>`, `manifests/<cid>`, `parts/<cid>`, `new/` for files on their way in. */
+/**
+ * Implements the `BlobStore` port on a directory: `whole/<cid>`, `manifests/<cid>`, `parts/<cid>`,
+ * and `new/` for temporary files.
+ */
 import { createHash, hash, webcrypto } from 'node:crypto';
 import fs from 'node:fs';
 import {
@@ -50,18 +53,23 @@ import {
   wholeFile,
 } from './layout.ts';
 
-/** So much is digested in the time in which another thread would take it over. */
+/**
+ * Up to this size, hashing on the main thread is faster than handing the data to another thread.
+ */
 const HASHED_HERE_BYTES_MAX = 32 * 1024;
 
 const DIRECTORIES = [WHOLE, MANIFESTS, PARTS, PINS, NEW];
 
-/** A file on its way to its place. */
+/** A hashed file that is ready to be moved into the store. */
 export interface NamedFile {
   readonly file: string;
   readonly cid: Cid;
-  /** undefined for a blob of one chunk. */
+  /** Undefined for a single-chunk blob. */
   readonly manifest: Uint8Array | undefined;
-  /** Since before it was read: a seal that is broken stays so. */
+  /**
+   * Set if the file was sealed before it was hashed. It is not sealed again, so a write in between
+   * stays detectable.
+   */
   readonly sealed?: true;
 }
 
@@ -72,9 +80,12 @@ export class FolderBlobStore implements BlobStore {
   readonly #ahead = new SyncAhead((name, done) =>
     this.#parts.use(name, false, done, (fd, end) => fs.fdatasync(fd, end)),
   );
-  /** Under way: what comes again must not be what they remove. */
+  /**
+   * Removals in progress. A write of the same blob waits for them, so that they do not delete the
+   * new file.
+   */
   readonly #removals = new Map<Cid, Promise<void>>();
-  /** The same of what is being put into its place. */
+  /** Writes in progress. A removal of the same blob waits for them. */
   readonly #arrivals = new Map<Cid, Promise<unknown>>();
   readonly #small: SmallBatches;
   readonly #unsynced = new UnsyncedBlobs(
@@ -83,23 +94,38 @@ export class FolderBlobStore implements BlobStore {
     () => syncFileSystem(this.path),
   );
   #temporary = 0;
-  /** For those before them to be in their places. */
+  /** Files waiting for the current batch to be moved into the store. */
   readonly #waiting: {
     readonly file: NamedFile;
     readonly resolve: () => void;
     readonly reject: (error: Error) => void;
   }[] = [];
   #placing = false;
-  /** Told of blobs that came from outside or from a module, not by `finish`. */
+  /**
+   * Called for blobs that were uploaded or produced by a module, but not for those completed by
+   * `finish`.
+   */
   onAdded: (cid: Cid, size: number) => void = () => undefined;
-  /** Is it being compared with its digest? Then what brings the same once more takes its place. */
+  /**
+   * Returns whether a blob is being verified. If so, storing the same content again replaces the
+   * file.
+   */
   isDoubted: (cid: Cid) => boolean = () => false;
-  /** Sees to it that there is room for so many bytes, of which `written` are on the disk. Rejects with BLOB_DISK_FULL. */
+  /**
+   * Frees disk space for `bytes` more bytes, in addition to the `written` bytes already on disk.
+   * Rejects with BLOB_DISK_FULL.
+   */
   makeRoom: (bytes: number, written: number) => Promise<void> = () => Promise.resolve();
-  /** Told of what lies among the blobs and is none: it is left alone. */
+  /**
+   * Called for each file in the blob directory that is not a valid blob. Such files are left
+   * untouched.
+   */
   onStray: (file: string) => void = () => undefined;
 
-  /** @param folder is made (0700) if missing; what a killed process left half done in `new` is removed. */
+  /**
+   * @param folder Created with mode 0700 if missing. Temporary files that a killed process left in
+   * `new` are deleted.
+   */
   constructor(folder: string) {
     this.path = path.resolve(folder);
     fs.rmSync(path.join(this.path, NEW), { recursive: true, force: true });
@@ -113,14 +139,14 @@ export class FolderBlobStore implements BlobStore {
   /** Recreates directories that were deleted while the node is running. The data directory itself is never recreated. */
   ensureDirectories(): void {
     if (DIRECTORIES.every((name) => fs.existsSync(this.fileOf(name)))) return;
-    // Open files would still be read and written, though they are gone.
+    // Open handles would keep reading and writing the deleted files.
     this.#parts.close();
     this.#whole.close();
     for (const name of ['', ...DIRECTORIES]) {
       try {
         fs.mkdirSync(this.fileOf(name), { mode: 0o700 });
       } catch {
-        // Either it exists, or the operation that needs it fails and reports why.
+        // Either the directory exists, or the operation that needs it fails and reports why.
       }
     }
     // The new directories have to survive a power loss, like the files that are put into them.
@@ -145,7 +171,8 @@ export class FolderBlobStore implements BlobStore {
       if (blob === undefined) this.onStray(file);
       else blobs.push({ ...blob, pinned: pins.delete(name) });
     }
-    // Of files that somebody took away: should they come again, nobody would know why they are pinned.
+    // Delete the pins of blobs that were deleted externally, so that they do not apply unexpectedly
+    // if the blobs return.
     for (const name of pins) fs.rmSync(path.join(this.path, PINS, name), { force: true });
     return blobs;
   }
@@ -185,11 +212,13 @@ export class FolderBlobStore implements BlobStore {
 
   finish(cid: Cid, size: number, manifest: Uint8Array | undefined, done: BlobDone): void {
     const synced: BlobDone = (failure) => {
-      // What the disk has not taken may still look well in memory.
+      // After a failed sync the page cache may still show data that never reached the disk, so
+      // discard the part.
       if (failure !== undefined) return this.dropPart(cid, () => done(failure));
       this.#parts.forget(cid);
       this.takeIn({ file: path.join(this.path, PARTS, cid), cid, manifest }).then(() => {
-        // Somebody may have read the part while it was moved: the next part of this name is another file.
+        // A read during the move may have reopened the part. The next part with this CID will be a
+        // different file.
         this.#parts.forget(cid);
         done();
       }, done);
@@ -209,7 +238,8 @@ export class FolderBlobStore implements BlobStore {
       void this.#arrive([cid], () => this.#write(cid, bytes, later)).then(written, done);
     if (!later || this.#removals.has(cid)) return alone();
     this.#small.write(cid, bytes, (outcome) => {
-      // It may have come back while it was removed.
+      // A removal of this blob may have started during the write, so write it again after the
+      // removal.
       if (outcome === undefined || this.#removals.has(cid)) return alone();
       // A directory was deleted; writing the blob alone recreates it.
       if (typeof outcome === 'object' && outcome.code === 'ENOENT') return alone();
@@ -220,9 +250,10 @@ export class FolderBlobStore implements BlobStore {
     });
   }
 
-  /** @returns false when it was here and durable already. */
+  /** @returns False if a durable copy was already stored. */
   async #write(cid: Cid, bytes: Uint8Array, later: boolean): Promise<boolean> {
-    // A module may have left the same meanwhile: what is durable is not replaced by what is not.
+    // A module may have stored the same blob meanwhile. Never replace a durable file with an
+    // unsynced one.
     const present = await stat(this.fileOf(wholeFile(cid))).catch(() => undefined);
     if (present !== undefined && present.size === bytes.byteLength && isSealed(present))
       return false;
@@ -245,7 +276,10 @@ export class FolderBlobStore implements BlobStore {
     return true;
   }
 
-  /** After the removals that are under way; those that come meanwhile are of what was there before, and wait to see whether it is replaced. */
+  /**
+   * Runs `work` after the pending removals of these blobs. A removal that starts meanwhile is meant
+   * for the old file, so it waits and proceeds only if `work` fails.
+   */
   async #arrive<T>(cids: readonly Cid[], work: () => Promise<T>): Promise<T> {
     const arrival = Promise.allSettled(cids.flatMap((cid) => this.#removals.get(cid) ?? [])).then(
       work,
@@ -279,7 +313,8 @@ export class FolderBlobStore implements BlobStore {
       const read = readCid(name);
       const stats = read && (await stat(path.join(this.path, PARTS, name)).catch(() => undefined));
       if (read === undefined || stats === undefined) continue;
-      // Chunks come in any order: what it takes is what was written, not where it ends.
+      // Chunks arrive in any order and leave holes, so count the allocated blocks rather than the
+      // file length.
       parts.push({
         cid: read.cid,
         size: process.platform === 'win32' ? stats.size : Math.min(stats.size, stats.blocks * 512),
@@ -303,7 +338,8 @@ export class FolderBlobStore implements BlobStore {
   }
 
   touch(cid: Cid, usedAt = Date.now()): void {
-    // Somebody may remove it in this moment; then there is nothing to note. Only while the seal holds: this must not mend it.
+    // Errors are ignored because the blob may be removed concurrently. A file with a broken seal is
+    // not touched, so that it stays broken.
     const file = this.fileOf(wholeFile(cid));
     fs.stat(file, (error, stats) => {
       if (error === null && (isSealed(stats) || isUnsynced(stats) || isUnsealed(stats)))
@@ -316,7 +352,8 @@ export class FolderBlobStore implements BlobStore {
       if (typeof outcome === 'number') return done(this.#sealOf(cid, { mtimeMs: outcome }));
       fs.stat(this.fileOf(wholeFile(cid)), (error, stats) => {
         if (error === null) done(this.#sealOf(cid, stats));
-        // Somebody took it away. What cannot be looked at for another reason will not be read either.
+        // ENOENT means that the file was deleted externally. Any other error will surface when the
+        // file is read.
         else done(error.code === 'ENOENT' ? 'missing' : 'whole');
       });
     });
@@ -335,7 +372,10 @@ export class FolderBlobStore implements BlobStore {
     this.#seal(this.fileOf(wholeFile(cid))).then(() => done(), done);
   }
 
-  /** Synced first, with its name, which a process before may have given it: a seal outlives a power cut. */
+  /**
+   * Seals a file. The seal survives a power loss, so the content and the directory entry (which an
+   * earlier process may have created) are synced first.
+   */
   async #seal(file: string): Promise<void> {
     const handle = await open(file, syncsLater ? 'r' : 'r+');
     try {
@@ -365,14 +405,15 @@ export class FolderBlobStore implements BlobStore {
     removed.then(() => done(), done);
   }
 
-  /** The file first: a manifest without its file is nothing. */
+  /** Deletes the content first, because a leftover manifest without content is ignored. */
   async #remove(cid: Cid): Promise<void> {
     for (const name of [wholeFile(cid), manifestFile(cid), pinFile(cid)])
       await rm(this.fileOf(name), { force: true });
   }
 
   digest(bytes: Uint8Array, done: (digest: Uint8Array) => void): void {
-    // On another thread only where that takes less than the way there and back; never before this returns.
+    // Use another thread only when that is worth the round trip. Either way `done` is called
+    // asynchronously.
     if (bytes.byteLength > HASHED_HERE_BYTES_MAX) void sha256(bytes).then(done);
     else queueMicrotask(() => done(hash('sha256', bytes, 'buffer')));
   }
@@ -382,7 +423,10 @@ export class FolderBlobStore implements BlobStore {
     return { update: (bytes) => void hasher.update(bytes), digest: () => hasher.digest() };
   }
 
-  /** Moves a synced file of this disk to its place; durable when resolved. Those that come meanwhile go together, since syncing folders takes longest. */
+  /**
+   * Moves a synced file on the same file system into the store and resolves once the move is
+   * durable. Concurrent calls are batched, because syncing the directory is the slowest step.
+   */
   takeIn(file: NamedFile): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#waiting.push({ file, resolve, reject });
@@ -398,7 +442,7 @@ export class FolderBlobStore implements BlobStore {
         await this.takeAllIn(batch.map(({ file }) => file));
         for (const { resolve } of batch) resolve();
       } catch {
-        // One of them is at fault: the others are not to suffer.
+        // Retry the files one by one, so that one bad file does not fail the whole batch.
         for (const { file, resolve, reject } of batch)
           await this.takeAllIn([file]).then(resolve, reject);
       }
@@ -406,7 +450,7 @@ export class FolderBlobStore implements BlobStore {
     this.#placing = false;
   }
 
-  /** The same of several at once. */
+  /** Like `takeIn`, for several files at once. */
   takeAllIn(files: readonly NamedFile[]): Promise<void> {
     return this.#arrive(
       files.map(({ cid }) => cid),
@@ -427,17 +471,20 @@ export class FolderBlobStore implements BlobStore {
         throw error;
       }
     }
-    // Before the files: one without its manifest is nothing.
+    // Manifests must be durable first, because content without its manifest is not a valid blob.
     if (manifests.length > 0) await syncFolder(path.join(this.path, MANIFESTS));
     await inParallel(files, async ({ file, cid, sealed }) => {
       await moveTo(this.fileOf(wholeFile(cid)), file, sealed);
-      // What was there before may be open still, and may be damaged.
+      // A cached handle may still point to the replaced file, which may be damaged.
       this.#whole.forget(wholeFile(cid));
     });
     await syncFolder(path.join(this.path, WHOLE));
   }
 
-  /** Is the file of this blob here, does it stay, and is it durable, or will be when `sync` has called back? */
+  /**
+   * Returns whether the blob is stored, is not being removed, and is durable or will be after
+   * `sync`.
+   */
   has(cid: Cid): boolean {
     return this.#isHere(
       cid,
@@ -445,7 +492,7 @@ export class FolderBlobStore implements BlobStore {
     );
   }
 
-  /** The same of one that needs no `sync` any more. */
+  /** Like `has`, but true only if the blob needs no further `sync`. */
   isDurable(cid: Cid): boolean {
     return this.#isHere(cid, isSealed);
   }
@@ -456,7 +503,7 @@ export class FolderBlobStore implements BlobStore {
     return stats !== undefined && fits(stats);
   }
 
-  /** A name in `new` that nobody uses. */
+  /** Returns an unused path in `new`. */
   temporary(): string {
     this.ensureDirectories();
     return path.join(this.path, NEW, String(this.#temporary++));
@@ -474,12 +521,12 @@ export class FolderBlobStore implements BlobStore {
   }
 }
 
-/** sha2-256 on another thread. */
+/** Computes SHA-256 on the thread pool. */
 export async function sha256(bytes: Uint8Array): Promise<Uint8Array> {
   return new Uint8Array(await webcrypto.subtle.digest('SHA-256', bytes));
 }
 
-/** @returns what the file of this name is, or undefined when it is no blob. */
+/** Returns the blob stored in `file`, or undefined if the file is not a valid blob. */
 function stored(
   file: string,
   name: string,
@@ -497,7 +544,10 @@ function stored(
   return { cid: read.cid, size, usedAt: atimeMs };
 }
 
-/** Windows syncs no file that is open for reading only. */
+/** Whether syncing can be deferred. Windows cannot sync a file that is open read-only. */
 const syncsLater = process.platform !== 'win32';
-/** Larger ones are few, and may be linked to as inputs, where a seal that comes later would look like a write. */
+/**
+ * The largest blob whose sync is deferred. Larger blobs are rare and may be hard-linked as inputs,
+ * where sealing them later would look like a write.
+ */
 const SMALL_BYTES_MAX = 128 * 1024;

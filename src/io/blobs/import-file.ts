@@ -1,4 +1,7 @@
-/** Bytes from outside become a blob: cut, digested and written as they come, named when the last has come. */
+/**
+ * Imports external data as blobs. Data is chunked, hashed and written as it arrives, and gets its
+ * CID at the end.
+ */
 import { chmod, open, rm, stat, utimes, type FileHandle } from 'node:fs/promises';
 import type { Cid } from '../../core/lib/ids.ts';
 import { SkeinError } from '../../errors.ts';
@@ -17,9 +20,10 @@ export interface Imported {
 }
 
 /**
- * Half a file is never stored: whatever ends the source early leaves nothing behind. A file that is there already is
- * replaced by the same bytes.
- * @throws SkeinError BLOB_TOO_LARGE, BLOB_DISK_FULL, BLOB_STORE_FAILED; errors of `source` as they are.
+ * Stores `source` as a blob. If the source fails early, nothing is left behind. An existing blob
+ * with the same content is replaced.
+ * @throws SkeinError BLOB_TOO_LARGE, BLOB_DISK_FULL, BLOB_STORE_FAILED; errors of `source` are
+ * passed through.
  */
 export async function importFile(
   store: FolderBlobStore,
@@ -34,15 +38,15 @@ export async function importFile(
   }
 }
 
-/** A file on its way in. When its source ends early another one may go on at `received`. */
+/** A file being imported. If its source fails early, another source can resume at `received`. */
 export class IncomingFile {
   readonly #store: FolderBlobStore;
   readonly #file: string;
   readonly #digests: Uint8Array[] = [];
   #exists = false;
-  /** On the disk, in whole chunks. */
+  /** Bytes written to disk so far, in whole chunks. */
   received = 0;
-  /** All has come, and becomes durable. */
+  /** Whether all data has arrived and is being synced. */
   finishing = false;
 
   constructor(store: FolderBlobStore) {
@@ -50,7 +54,11 @@ export class IncomingFile {
     this.#file = store.temporary();
   }
 
-  /** @param source from `received` on. @throws SkeinError BLOB_TOO_LARGE, BLOB_DISK_FULL, BLOB_STORE_FAILED; errors of `source` as they are */
+  /**
+   * @param source The content from offset `received` onwards.
+   * @throws SkeinError BLOB_TOO_LARGE, BLOB_DISK_FULL, BLOB_STORE_FAILED; errors of `source` are
+   * passed through.
+   */
   async take(source: AsyncIterable<Uint8Array>): Promise<Imported> {
     const handle = await stored(open(this.#file, this.#exists ? 'r+' : 'wx', 0o600));
     this.#exists = true;
@@ -74,11 +82,11 @@ export class IncomingFile {
 
   async #write(handle: FileHandle, source: AsyncIterable<Uint8Array>): Promise<void> {
     for await (const chunk of chunksOf(source)) {
-      // All had come before.
+      // A resumed source is empty if all data had already arrived.
       if (chunk.byteLength === 0 && this.received > 0) continue;
       if (this.received + chunk.byteLength > BLOB_BYTES_MAX) throw tooLarge();
       await this.#store.makeRoom(chunk.byteLength, this.received);
-      // Digest and write share the time, and the source waits for both.
+      // Hash and write concurrently. Waiting for both applies backpressure to the source.
       const [digest] = await Promise.all([
         sha256(chunk),
         stored(writeParts(handle, chunk, this.received)),
@@ -90,9 +98,11 @@ export class IncomingFile {
 }
 
 /**
- * The same of files on the disk of the blobs, which become the blobs themselves: moved, not copied. Equal ones, and those
- * that are here already, are removed.
- * @returns what each became, in order. @throws SkeinError BLOB_TOO_LARGE, BLOB_DISK_FULL, BLOB_STORE_FAILED; MODULE_OUTPUT with the `file` to which somebody still writes
+ * Imports files on the store's file system by moving them instead of copying. Duplicates and files
+ * that are already stored are deleted.
+ * @returns The blob for each file, in order.
+ * @throws SkeinError BLOB_TOO_LARGE, BLOB_DISK_FULL, BLOB_STORE_FAILED; MODULE_OUTPUT with `file`
+ * if a file is still being written.
  */
 export async function moveFilesIn(
   store: FolderBlobStore,
@@ -101,9 +111,10 @@ export async function moveFilesIn(
   const read: (Imported & NamedFile)[] = [];
   const taken = new Map<Cid, NamedFile>();
   await inParallel([...files.entries()], async ([at, file]) => {
-    // Whatever its module made of its rights: to be read, and synced, which on some systems takes the right to write.
+    // The module may have removed permissions. Hashing needs read access, and on some systems
+    // syncing needs write access.
     await stored(chmod(file, 0o600));
-    // Sealed before it is read: who writes to it from now on is noticed, whenever that is.
+    // Seal the file before hashing it, so that any later write is detected.
     await stored(utimes(file, new Date(), SEAL));
     const named = (read[at] = { ...(await readFile(file)), sealed: true });
     if (!isSealed(await stored(stat(file))))
@@ -113,12 +124,12 @@ export async function moveFilesIn(
         { file },
       );
     const isHere = store.isDurable(named.cid);
-    // Used now: room for the others is not made of it.
+    // Mark the blob as used now, so that it is not evicted to make space for the other files.
     if (isHere) store.onAdded(named.cid, named.size);
     if (isHere || taken.has(named.cid)) await stored(rm(file, { force: true }));
     else {
       taken.set(named.cid, named);
-      // What the module wrote may still be in the page cache only.
+      // The module's output may still be only in the page cache.
       await stored(syncFile(file));
     }
   });
@@ -134,13 +145,16 @@ export async function moveFilesIn(
   return imported;
 }
 
-/** What a file would become, without storing it. @throws SkeinError BLOB_TOO_LARGE, BLOB_STORE_FAILED */
+/**
+ * Returns the CID and size of a file without storing it.
+ * @throws SkeinError BLOB_TOO_LARGE, BLOB_STORE_FAILED
+ */
 export async function nameOfFile(file: string): Promise<Imported> {
   const { cid, size } = await readFile(file);
   return { cid, size };
 }
 
-/** The same of what is in memory. */
+/** Returns the CID and size of `bytes` without storing them. */
 export async function nameOfBytes(bytes: Uint8Array): Promise<Imported> {
   const digests: Uint8Array[] = [];
   for (let at = 0; at === 0 || at < bytes.byteLength; at += BLOB_CHUNK_BYTES)
@@ -174,7 +188,7 @@ async function nameOf({ size, digests }: Written): Promise<Pick<NamedFile, 'cid'
   return { cid: cidOf('manifest', await sha256(manifest)), manifest };
 }
 
-/** Of so many bytes as the file has at this moment. */
+/** Hashes a file chunk by chunk, up to the length that it has at the start. */
 async function digestChunks(handle: FileHandle): Promise<Written> {
   const { size: length } = await stored(handle.stat());
   if (length > BLOB_BYTES_MAX) throw tooLarge();
@@ -190,7 +204,7 @@ async function digestChunks(handle: FileHandle): Promise<Written> {
       if (bytesRead === 0) break;
       filled += bytesRead;
     }
-    // Somebody made it shorter.
+    // The file was truncated while it was being read.
     if (filled === 0 && digests.length > 0) break;
     digests.push(await sha256(chunk.subarray(0, filled)));
     size += filled;
@@ -216,7 +230,10 @@ interface Written {
   readonly digests: Uint8Array;
 }
 
-/** Pieces of any size become chunks of BLOB_CHUNK_BYTES; the last one is shorter, and the only one may be empty. */
+/**
+ * Regroups a stream into chunks of BLOB_CHUNK_BYTES. The last chunk may be shorter, and an empty
+ * stream yields one empty chunk.
+ */
 async function* chunksOf(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   let chunk = new Uint8Array(BLOB_CHUNK_BYTES);
   let filled = 0;

@@ -1,6 +1,6 @@
 /**
- * What files of this machine hold, by their names: a file that looks as it did when it was read is not read again. Kept in
- * the folder for caches of the user, a file for each folder that is sent.
+ * Caches the CIDs of local files, so that a file with unchanged metadata is not hashed again. The
+ * user's cache directory holds one cache file per source directory.
  */
 import { createHash } from 'node:crypto';
 import { mkdir, readdir, readFile, rename, rm, stat, utimes, writeFile } from 'node:fs/promises';
@@ -9,16 +9,16 @@ import type { Cid } from '../../core/lib/ids.ts';
 import type { LocalFile } from '../../pipeline/files/find-source.ts';
 
 const VERSION = 1;
-/** A list that was not used for so long goes. */
+/** A cache file is deleted when it has been unused for this long. */
 const KEPT_MS = 30 * 86_400_000;
 /**
- * Clocks of file systems tick: a file that changed so shortly before it was read may have changed once more without looking
- * different. Some count whole seconds, or two.
+ * File timestamps have limited resolution, so a file modified this shortly before it was read could
+ * change again without a new timestamp. Some file systems have a resolution of one or two seconds.
  */
 const TICK_MS = 100;
 const COARSE_TICK_MS = 2100;
 
-/** Size, times, number on the disk, name of the content. */
+/** Size, mtime, ctime, inode and CID. */
 type Seen = readonly [number, number, number, number, Cid];
 
 export class KnownFiles {
@@ -30,7 +30,10 @@ export class KnownFiles {
     this.#file = file;
   }
 
-  /** @param cache folder for all lists. @param folder that the files lie in. */
+  /**
+   * @param cache The directory of all cache files.
+   * @param folder The source directory.
+   */
   static async of(cache: string, folder: string): Promise<KnownFiles> {
     const name = createHash('sha256').update(folder).digest('hex').slice(0, 32);
     const known = new KnownFiles(path.join(cache, `${name}.json`));
@@ -38,7 +41,7 @@ export class KnownFiles {
     return known;
   }
 
-  /** A list that cannot be read says nothing. */
+  /** Loads the cache file. An unreadable file counts as an empty cache. */
   async #load(): Promise<void> {
     try {
       const { version, files } = JSON.parse(await readFile(this.#file, 'utf8')) as {
@@ -47,7 +50,7 @@ export class KnownFiles {
       };
       if (version === VERSION) this.#seen = new Map(Object.entries(files));
     } catch {
-      // There is none yet, or it was cut off.
+      // The cache file does not exist yet, or is truncated.
     }
   }
 
@@ -58,7 +61,10 @@ export class KnownFiles {
     return isSame ? cid : undefined;
   }
 
-  /** @param readAt when reading began, wall ms. */
+  /**
+   * Records the CID of a file.
+   * @param readAt The wall-clock time in ms at which reading began.
+   */
   note({ file, size, modifiedMs, changedMs, inode }: LocalFile, cid: Cid, readAt: number): void {
     const tick = changedMs % 1000 === 0 ? COARSE_TICK_MS : TICK_MS;
     if (readAt - changedMs < tick) return;
@@ -66,7 +72,10 @@ export class KnownFiles {
     this.#changed = true;
   }
 
-  /** @param files all that there are. A disk that takes nothing only costs time, the next time. */
+  /**
+   * Saves the cache. Write errors are ignored, because they only slow down the next submission.
+   * @param files All current files; entries for other files are dropped.
+   */
   async keep(files: readonly LocalFile[]): Promise<void> {
     const folder = path.dirname(this.#file);
     try {
@@ -83,7 +92,7 @@ export class KnownFiles {
       await rename(next, this.#file);
       await removeOld(folder);
     } catch {
-      // As it was before.
+      // The previous cache file stays in place.
     }
   }
 }

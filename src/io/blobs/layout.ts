@@ -1,4 +1,4 @@
-/** Where in the folder of blobs which file lies. */
+/** The layout of the blob directory. */
 import type { Stats } from 'node:fs';
 import { join } from 'node:path';
 import type { Cid } from '../../core/lib/ids.ts';
@@ -6,12 +6,15 @@ import type { Cid } from '../../core/lib/ids.ts';
 export const WHOLE = 'whole';
 export const MANIFESTS = 'manifests';
 export const PARTS = 'parts';
-/** An empty file for each blob that was pinned by hand. */
+/** Holds an empty marker file for each pinned blob. */
 export const PINS = 'pins';
-/** Files on their way in, whose names are not known yet. */
+/** Holds temporary files whose CID is not known yet. */
 export const NEW = 'new';
 
-/** All in one folder, which is synced once for many of them. */
+/**
+ * Returns the relative path of a blob. All blobs share one directory, so one directory sync covers
+ * many of them.
+ */
 export function wholeFile(cid: Cid): string {
   return join(WHOLE, cid);
 }
@@ -25,15 +28,22 @@ export function pinFile(cid: Cid): string {
 }
 
 /**
- * The time of last change that every stored file has, its seal: whoever writes to it, by whatever name, breaks it. The
- * time of last access tells when the blob was used.
+ * The seal is a fixed modification time that is set on every stored file. Any write, even through a
+ * hard link, changes the time and so breaks the seal. The access time records when the blob was
+ * last used.
  */
 export const SEAL = new Date(946_684_800_000);
 
-/** The same of a small file that is whole and was not synced yet: no seal, since a power cut may take its bytes. */
+/**
+ * The modification time of a small file that is complete but not synced yet. It is not sealed,
+ * because a power loss may still destroy its content.
+ */
 export const UNSYNCED = new Date(SEAL.getTime() - 1000);
 
-/** The same of one that is to be compared before it is used, whatever becomes of the process that began to. */
+/**
+ * The modification time of a file that must be verified before use. This marker survives a crash
+ * during verification.
+ */
 export const UNSEALED = new Date(SEAL.getTime() - 2000);
 
 export function isUnsealed({ mtimeMs }: Pick<Stats, 'mtimeMs'>): boolean {

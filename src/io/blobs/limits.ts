@@ -1,6 +1,9 @@
-/** Bounds of files that are sent to a node. */
+/** Limits on uploads to a node. */
 
-/** Time for which a half sent file is kept, for the rest to follow. @limit files */
+/** Time for which an interrupted upload can be resumed. @limit files */
 export const UPLOAD_KEPT_MS = 10 * 60_000;
-/** Such files, with those that are coming now. The one that nothing was heard of for longest goes first. */
+/**
+ * The maximum number of active and interrupted uploads. The one that has been idle longest is
+ * evicted first.
+ */
 export const UPLOADS_MAX = 256;

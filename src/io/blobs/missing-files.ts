@@ -56,7 +56,7 @@ export class MissingFiles {
     return this.#blobs.list().map(({ cid }) => cid);
   }
 
-  /** @returns how many of them were missing. */
+  /** Discards the blobs whose files are missing and returns their number. */
   async #discardMissing(cids: readonly Cid[]): Promise<number> {
     let count = 0;
     await inParallel(cids, async (cid) => {

@@ -1,4 +1,7 @@
-/** Blobs as programs, the API and the CLI use them: files in and out, fetched from other nodes when they are not here. */
+/**
+ * The blob interface for the library, the HTTP API and the CLI. It imports and exports files, and
+ * fetches missing blobs from other nodes.
+ */
 import { withoutLinked } from '../../core/cell/spec/files.ts';
 import type { BlobFile, FileTree, TreeDetails } from '../../core/cell/spec/types.ts';
 import { createReadStream } from 'node:fs';
@@ -29,16 +32,16 @@ import { putKnown, type KnownPlace } from './put-known.ts';
 import { UploadSessions } from './upload-sessions.ts';
 import { importPack, PACK_BYTES_MAX, PACKED_BYTES_MAX, SmallFiles } from './pack.ts';
 
-/** A blob that somebody waited for goes on arriving for so long after the last one gave up. */
+/** A fetch continues for this long after the last caller has stopped waiting for it. */
 const FETCH_LINGER_MS = 60_000;
 
-/** A list of blobs does not wait longer for what the cell says of them. */
+/** The longest that a blob listing waits for the cell to report retention statuses. */
 const STANDINGS_WAIT_MS = 2000;
 
-/** How far a blob has come. */
+/** The transfer progress of a blob. */
 export interface BlobProgress {
   readonly cid: Cid;
-  /** 0 while it is not known. */
+  /** Total size in bytes, or 0 while unknown. */
   readonly size: number;
   readonly bytesHere: number;
   readonly whole: boolean;
@@ -48,7 +51,7 @@ export class NodeBlobs implements BlobPlace {
   readonly #blobs: Blobs;
   readonly #store: FolderBlobStore;
   readonly #housekeeper: Housekeeper;
-  /** Files that come over connections that may break. */
+  /** Resumable uploads. */
   readonly uploads: UploadSessions;
 
   constructor(blobs: Blobs, store: FolderBlobStore, housekeeper: Housekeeper) {
@@ -66,17 +69,17 @@ export class NodeBlobs implements BlobPlace {
       );
   }
 
-  /** Of blobs, to other nodes, since this one began. */
+  /** Blob bytes sent to other nodes since this node started. */
   get sentBytes(): number {
     return this.#blobs.sentBytes;
   }
 
-  /** Least recently used first. */
+  /** Returns the stored blobs, least recently used first. */
   list(): StoredBlob[] {
     return this.#blobs.list();
   }
 
-  /** Why each of them is here still; empty when the cell cannot be asked soon. */
+  /** Returns why each blob is retained, or an empty map if the cell does not respond in time. */
   standings(): Promise<ReadonlyMap<Cid, StandingWord>> {
     return new Promise((resolve) => {
       const timer = setTimeout(() => resolve(new Map()), STANDINGS_WAIT_MS);
@@ -91,7 +94,10 @@ export class NodeBlobs implements BlobPlace {
     });
   }
 
-  /** Removes what nobody needs any more, beyond the time that it is kept. @throws SkeinError NO_LEADER, BLOB_STORE_FAILED */
+  /**
+   * Deletes unneeded blobs whose retention period has expired.
+   * @throws SkeinError NO_LEADER, BLOB_STORE_FAILED
+   */
   gc(dryRun: boolean): Promise<SweepReport> {
     return new Promise((resolve, reject) =>
       this.#housekeeper.sweep({ dryRun, bytes: 0 }, (error, report) =>
@@ -102,7 +108,10 @@ export class NodeBlobs implements BlobPlace {
     );
   }
 
-  /** A pinned blob stays until it is unpinned, or removed by hand. @throws SkeinError BLOB_INVALID, BLOB_NOT_FOUND, BLOB_STORE_FAILED */
+  /**
+   * Pins or unpins a blob. A pinned blob is never evicted, but can be deleted explicitly.
+   * @throws SkeinError BLOB_INVALID, BLOB_NOT_FOUND, BLOB_STORE_FAILED
+   */
   pin(text: string, on: boolean): Promise<StoredBlob> {
     const { cid } = this.#here(text);
     return new Promise((resolve, reject) =>
@@ -114,12 +123,18 @@ export class NodeBlobs implements BlobPlace {
     );
   }
 
-  /** Stores what `source` gives. @throws SkeinError BLOB_TOO_LARGE, BLOB_DISK_FULL, BLOB_STORE_FAILED */
+  /**
+   * Stores the content of `source`.
+   * @throws SkeinError BLOB_TOO_LARGE, BLOB_DISK_FULL, BLOB_STORE_FAILED
+   */
   put(source: AsyncIterable<Uint8Array>): Promise<Imported> {
     return importFile(this.#store, source);
   }
 
-  /** Stores files of this machine, which stay where they are. @throws SkeinError BLOB_TOO_LARGE, BLOB_DISK_FULL, BLOB_STORE_FAILED */
+  /**
+   * Copies local files into the store.
+   * @throws SkeinError BLOB_TOO_LARGE, BLOB_DISK_FULL, BLOB_STORE_FAILED
+   */
   async putFiles(files: readonly string[]): Promise<Imported[]> {
     const imported: Imported[] = [];
     const small = new SmallFiles(this.#store);
@@ -154,21 +169,29 @@ export class NodeBlobs implements BlobPlace {
     return putKnown(files, await KnownFiles.of(join(cacheRoot(), 'files'), folder), place, tell);
   }
 
-  /** Of these blobs those that are not on this node. @throws SkeinError BLOB_INVALID */
+  /**
+   * Returns the CIDs that this node does not have.
+   * @throws SkeinError BLOB_INVALID
+   */
   missing(cids: readonly string[]): Cid[] {
     return cids
       .map((text) => checkedCid(text).cid)
       .filter((cid) => this.#blobs.get(cid) === undefined);
   }
 
-  /** Many small files in one (pack.ts), in order. @throws SkeinError REQUEST_INVALID, REQUEST_TOO_LARGE, BLOB_DISK_FULL, BLOB_STORE_FAILED */
+  /**
+   * Stores the files of a pack (see pack.ts) and returns their blobs in order.
+   * @throws SkeinError REQUEST_INVALID, REQUEST_TOO_LARGE, BLOB_DISK_FULL, BLOB_STORE_FAILED
+   */
   putPack(source: AsyncIterable<Uint8Array>): Promise<Imported[]> {
     return importPack(this.#store, source);
   }
 
   /**
-   * Many small blobs in one (pack.ts), in order, from other nodes first if need be.
-   * @throws SkeinError as `fetch` does; REQUEST_TOO_LARGE for one that goes into no pack, or too many of them
+   * Returns small blobs as one pack (see pack.ts), in order. Missing blobs are fetched from other
+   * nodes first.
+   * @throws SkeinError as `fetch` does; REQUEST_TOO_LARGE if one blob or the total is too large for
+   * a pack.
    */
   async readPack(cids: readonly string[], signal: AbortSignal): Promise<Uint8Array> {
     const names = cids.map((text) => checkedCid(text).cid);
@@ -192,7 +215,7 @@ export class NodeBlobs implements BlobPlace {
     return encodePack(files);
   }
 
-  /** @returns their sizes. */
+  /** Fetches blobs to this node and returns their sizes. */
   #bring(cids: readonly Cid[], signal: AbortSignal): Promise<ReadonlyMap<Cid, number>> {
     signal.throwIfAborted();
     return new Promise((resolve, reject) => {
@@ -217,14 +240,20 @@ export class NodeBlobs implements BlobPlace {
     });
   }
 
-  /** A list of files. @throws SkeinError BLOB_TOO_LARGE, BLOB_DISK_FULL, BLOB_STORE_FAILED */
+  /**
+   * Stores a file list as a blob.
+   * @throws SkeinError BLOB_TOO_LARGE, BLOB_DISK_FULL, BLOB_STORE_FAILED
+   */
   putTree(files: readonly BlobFile[]): Promise<Imported> {
     return inSlices((slice) => encodeTreeInSlices(files, slice)).then((bytes) =>
       this.putBytes(bytes),
     );
   }
 
-  /** Lists files that are on this node already. @throws SkeinError BLOB_INVALID, BLOB_NOT_FOUND; as `putTree` does */
+  /**
+   * Stores a list of files whose blobs are already on this node.
+   * @throws SkeinError BLOB_INVALID, BLOB_NOT_FOUND, and the errors of `putTree`.
+   */
   async putList(
     files: readonly { readonly path: string; readonly cid: string; readonly executable: boolean }[],
   ): Promise<Imported> {
@@ -233,12 +262,15 @@ export class NodeBlobs implements BlobPlace {
       return { path, cid, size, executable };
     });
     const bytes = await inSlices((slice) => encodeTreeInSlices(named, slice));
-    // Whoever reads it refuses paths that exclude each other: so does this.
+    // Readers reject a list with conflicting paths, so decode it now to reject it early.
     await inSlices((slice) => decodeTreeInSlices(bytes, slice));
     return this.putBytes(bytes);
   }
 
-  /** As `BlobPlace` says. @throws SkeinError BLOB_TOO_LARGE, BLOB_DISK_FULL, BLOB_STORE_FAILED */
+  /**
+   * Stores the metadata of a file tree; see `BlobPlace`.
+   * @throws SkeinError BLOB_TOO_LARGE, BLOB_DISK_FULL, BLOB_STORE_FAILED
+   */
   async putDetails(tree: FileTree): Promise<TreeDetails | undefined> {
     const encoded = await inSlices((slice) => encodeDetailsInSlices(tree, slice));
     return encoded && { cid: (await this.putBytes(encoded.bytes)).cid, digest: encoded.digest };
@@ -249,7 +281,10 @@ export class NodeBlobs implements BlobPlace {
     return this.put(Readable.from([bytes]));
   }
 
-  /** Of a blob that is here or on its way. @throws SkeinError BLOB_INVALID, BLOB_NOT_FOUND */
+  /**
+   * Returns the progress of a blob that is stored or being fetched.
+   * @throws SkeinError BLOB_INVALID, BLOB_NOT_FOUND
+   */
   progress(text: string): BlobProgress {
     const { cid } = checkedCid(text);
     const found = this.#blobs.progress(cid);
@@ -259,8 +294,9 @@ export class NodeBlobs implements BlobPlace {
   }
 
   /**
-   * Waits until the blob is here, at most `waitMs`; it goes on arriving when the time is over.
-   * @throws SkeinError BLOB_INVALID, BLOB_NOT_FOUND, BLOB_DISK_FULL, BLOB_STORE_FAILED, NODE_STOPPING
+   * Fetches a blob and waits at most `waitMs` for it. The transfer continues after that timeout.
+   * @throws SkeinError BLOB_INVALID, BLOB_NOT_FOUND, BLOB_DISK_FULL, BLOB_STORE_FAILED,
+   * NODE_STOPPING
    */
   async fetch(
     text: string,
@@ -305,7 +341,7 @@ export class NodeBlobs implements BlobPlace {
     const unseen = await new Promise<readonly Cid[]>((done) =>
       run(this.#blobs.inventories.unseen(missing), { done }),
     );
-    // Nodes of earlier versions cannot be asked, but a fetch finds their copies.
+    // Nodes of earlier versions do not support this query, but a fetch finds their copies.
     if (unseen.length > 0) await this.#bring(unseen, signal);
   }
 
@@ -318,7 +354,10 @@ export class NodeBlobs implements BlobPlace {
     return { cid, size, content: this.read(cid, 0, size) };
   }
 
-  /** The files that a blob lists. @throws SkeinError as `fetch` does; BLOB_INVALID when it is no list of files */
+  /**
+   * Returns the entries of a file list.
+   * @throws SkeinError as `fetch` does; BLOB_INVALID if the blob is not a file list.
+   */
   async files(text: string, signal?: AbortSignal): Promise<BlobFile[]> {
     const bytes = await this.#whole(text, signal);
     return inSlices((slice) => decodeTreeInSlices(bytes, slice));
@@ -335,20 +374,27 @@ export class NodeBlobs implements BlobPlace {
     );
   }
 
-  /** Of a blob that is here, from a byte on and up to another one. */
+  /** Streams the bytes of a stored blob from `from` up to, but excluding, `to`. */
   read(cid: Cid, from: number, to: number): Readable {
     return from === to
       ? Readable.from([])
       : createReadStream(this.#store.fileOf(wholeFile(cid)), { start: from, end: to - 1 });
   }
 
-  /** All that is known of these files, as it is put on a disk. @throws SkeinError as `files` does */
+  /**
+   * Combines a file list with the metadata in the blob `text`, into the tree as it is written to
+   * disk.
+   * @throws SkeinError as `files` does
+   */
   async tree(files: readonly BlobFile[], text: string, signal?: AbortSignal): Promise<FileTree> {
     const bytes = await this.#whole(text, signal);
     return withoutLinked(await inSlices((slice) => decodeDetailsInSlices(bytes, files, slice)));
   }
 
-  /** From this node alone. @throws SkeinError BLOB_INVALID, BLOB_NOT_FOUND, BLOB_STORE_FAILED */
+  /**
+   * Deletes this node's copy of a blob.
+   * @throws SkeinError BLOB_INVALID, BLOB_NOT_FOUND, BLOB_STORE_FAILED
+   */
   async remove(text: string): Promise<void> {
     const { cid } = this.#here(text);
     await new Promise<void>((resolve, reject) =>
@@ -360,7 +406,10 @@ export class NodeBlobs implements BlobPlace {
     );
   }
 
-  /** Compares every digest; a damaged one is removed from this node. @throws SkeinError BLOB_INVALID, BLOB_NOT_FOUND, BLOB_STORE_FAILED */
+  /**
+   * Checks every digest of a blob and deletes this node's copy if it is damaged.
+   * @throws SkeinError BLOB_INVALID, BLOB_NOT_FOUND, BLOB_STORE_FAILED
+   */
   verify(text: string): Promise<boolean> {
     const { cid } = this.#here(text);
     return new Promise((resolve, reject) =>

@@ -1,6 +1,6 @@
 /**
- * Many small files in one request (protocol/pack-codec.ts): one request for each would take longer than the files
- * themselves, and so would the disk if it were waited for after each.
+ * A pack carries many small files in one request (see protocol/pack-codec.ts). A request or a disk
+ * sync per file would take longer than transferring the file.
  */
 import { hash } from 'node:crypto';
 import type { Cid } from '../../core/lib/ids.ts';
@@ -11,18 +11,20 @@ import { PACK_HEAD_BYTES, packedBytes } from '../../protocol/pack-codec.ts';
 import type { FolderBlobStore } from './folder-store.ts';
 import type { Imported } from './import-file.ts';
 
-/** Bytes of a file in a pack; a larger one is sent alone. */
+/** The largest file that a pack may contain. Larger files are sent separately. */
 export const PACKED_BYTES_MAX = 128 * 1024;
-/** Files in one pack, and bytes of all of them with their lengths. */
+/** The maximum number of files in a pack, and its maximum size including the length prefixes. */
 export const PACK_FILES_MAX = 4096;
 export const PACK_BYTES_MAX = 32 * 1024 * 1024;
 
-/** Files that are written at the same time. */
+/** The maximum number of concurrent file writes. */
 const WRITERS_MAX = 16;
 
 /**
- * @returns what each file became, in order, when all are synced. When the pack breaks off, those that came whole stay.
- * @throws SkeinError REQUEST_INVALID, REQUEST_TOO_LARGE, BLOB_DISK_FULL, BLOB_STORE_FAILED; errors of `source` as they are.
+ * Stores the files of a pack. If the pack is truncated, the complete files are kept.
+ * @returns The blob for each file, in order, once all are synced.
+ * @throws SkeinError REQUEST_INVALID, REQUEST_TOO_LARGE, BLOB_DISK_FULL, BLOB_STORE_FAILED; errors
+ * of `source` are passed through.
  */
 export async function importPack(
   store: FolderBlobStore,
@@ -42,7 +44,10 @@ export async function importPack(
   return imported;
 }
 
-/** The files of a pack, in order. @throws SkeinError REQUEST_INVALID, REQUEST_TOO_LARGE; errors of `source` as they are. */
+/**
+ * Yields the files of a pack in order.
+ * @throws SkeinError REQUEST_INVALID, REQUEST_TOO_LARGE; errors of `source` are passed through.
+ */
 export async function* unpacked(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   let rest: Uint8Array = new Uint8Array();
   for await (const piece of source) {
@@ -64,7 +69,7 @@ export async function* unpacked(source: AsyncIterable<Uint8Array>): AsyncGenerat
     throw new SkeinError('REQUEST_INVALID', 'the pack ends in the middle of a file');
 }
 
-/** Small files into the store, some at a time, synced together. */
+/** Writes small files to the store concurrently and syncs them together. */
 export class SmallFiles {
   readonly #store: FolderBlobStore;
   readonly #writing = new Set<Promise<void>>();
@@ -75,7 +80,11 @@ export class SmallFiles {
     this.#store = store;
   }
 
-  /** @param bytes at most one chunk. Waits while many are being written. @throws SkeinError BLOB_DISK_FULL, BLOB_STORE_FAILED */
+  /**
+   * Starts writing a file, after waiting for a free writer.
+   * @param bytes At most one chunk.
+   * @throws SkeinError BLOB_DISK_FULL, BLOB_STORE_FAILED
+   */
   async add(bytes: Uint8Array): Promise<Imported> {
     const imported: Imported = {
       cid: cidOf('raw', hash('sha256', bytes, 'buffer')),
@@ -100,7 +109,10 @@ export class SmallFiles {
     this.#store.onAdded(cid, size);
   }
 
-  /** All of them are synced. @throws SkeinError BLOB_DISK_FULL, BLOB_STORE_FAILED */
+  /**
+   * Resolves when all files are written and synced.
+   * @throws SkeinError BLOB_DISK_FULL, BLOB_STORE_FAILED
+   */
   async end(): Promise<void> {
     await Promise.all(this.#writing);
     this.#check();

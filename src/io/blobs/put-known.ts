@@ -1,6 +1,7 @@
 /**
- * Many files that were mostly put before: what has changed is read, and what the node lacks is sent. Small files go in
- * packs; the next one is read while one is sent.
+ * Uploads a set of files incrementally: only changed files are hashed, and only blobs that the node
+ * lacks are sent. Small files are sent in packs, and the next pack is read while the previous one
+ * is being sent.
  */
 import { hash } from 'node:crypto';
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
@@ -16,30 +17,31 @@ import { nameOfFile } from './import-file.ts';
 import type { KnownFiles } from './known-files.ts';
 import { PACK_BYTES_MAX, PACK_FILES_MAX, PACKED_BYTES_MAX } from './pack.ts';
 
-/** Where they go. */
+/** The destination of an incremental upload. */
 export interface KnownPlace {
-  /** Of at most `PACK_FILES_MAX` blobs those that are not there. */
+  /** Returns the CIDs that the destination lacks. Accepts at most `PACK_FILES_MAX`. */
   missing(cids: readonly Cid[]): Promise<readonly Cid[]>;
-  /** Small files, in order. */
+  /** Stores small files and returns their blobs in order. */
   putSmall(files: readonly Uint8Array[]): Promise<readonly NamedBlob[]>;
   putLarge(file: string): Promise<NamedBlob>;
 }
 
-/** A file that is written to while it is read is read again. */
+/** The maximum number of attempts to read a file that changes while it is being read. */
 const READS_MAX = 3;
-/** What else this thread has to do comes after so much of reading. */
+/** Reading yields to the event loop after this long. */
 const TURN_MS = 10;
 
-/** Files whose names are known, with the bytes of those small ones that were read for that. */
+/** A batch of hashed files, with the content of the small files that were read for hashing. */
 interface Batch {
   readonly positions: number[];
   readonly bytes: Map<number, Uint8Array>;
 }
 
 /**
- * @param tell how many of them are there.
- * @returns what each became, in order; undefined for one that is gone.
- * @throws SkeinError BLOB_…; BLOB_INVALID for a file that does not stay as it is long enough to be read
+ * Uploads the files that the destination lacks.
+ * @param tell Called with the number of files completed so far.
+ * @returns The blob for each file, in order, or undefined for a file that was deleted.
+ * @throws SkeinError BLOB_…; BLOB_INVALID for a file that keeps changing while it is read.
  */
 export async function putKnown(
   files: readonly LocalFile[],
@@ -54,7 +56,7 @@ export async function putKnown(
     first += batch.positions.length;
     await sending;
     sending = put.send(batch);
-    // Whoever waits for the next part hears of it, not the process.
+    // The promise is awaited later. This only prevents an unhandled rejection until then.
     sending.catch(() => undefined);
   }
   await sending;
@@ -83,7 +85,10 @@ class KnownPut {
     this.#tell = tell;
   }
 
-  /** As many as fit into a pack, should the node have none of them. */
+  /**
+   * Hashes files starting at index `first`, until the batch would fill a pack if the node had none
+   * of them.
+   */
   async read(first: number): Promise<Batch> {
     const batch: Batch = { positions: [], bytes: new Map() };
     let total = 0;
@@ -100,7 +105,7 @@ class KnownPut {
     return batch;
   }
 
-  /** @returns how much room it takes. */
+  /** Hashes one file and returns the number of bytes that it adds to the pack. */
   async #readOne(at: number, batch: Batch): Promise<number> {
     const file = this.#files[at]!;
     const cid = this.#known.cidOf(file);
@@ -145,7 +150,10 @@ class KnownPut {
     }
   }
 
-  /** Mostly all of them are in memory; the node may have lost what it had. */
+  /**
+   * Sends small files in packs. Most are in `read`; a file with a cached CID is read now, because
+   * the node may have lost its blob.
+   */
   async #sendSmall(
     positions: readonly number[],
     read: ReadonlyMap<number, Uint8Array>,
@@ -172,7 +180,10 @@ class KnownPut {
   }
 }
 
-/** A small file as it was at one moment. Each call takes microseconds, a trip to the system's threads many times that. @returns undefined when it is gone. */
+/**
+ * Reads a consistent snapshot of a small file, or returns undefined if it was deleted. The calls
+ * are synchronous because they take microseconds, much less than a round trip to the thread pool.
+ */
 function readWhole({ file }: LocalFile): Uint8Array | undefined {
   for (let tries = 0; tries < READS_MAX; tries++) {
     let fd: number;

@@ -1,4 +1,4 @@
-/** The folder of blobs as the executor uses it. */
+/** Adapts the blob store to the interface that the executor uses. */
 import { Readable } from 'node:stream';
 import type { FileShelf } from '../executor/node/files.ts';
 import type { FolderBlobStore } from './folder-store.ts';

@@ -1,21 +1,29 @@
-/** Gathers what is asked for in one turn, and hands it to the thread when it is enough to be worth the way there. */
+/**
+ * Collects the small-file operations of one event loop turn and sends them to a worker thread if
+ * there are enough to justify the round trip.
+ */
 import { Worker } from 'node:worker_threads';
 import { programPath } from '../../programs.ts';
 import type { SmallJob, SmallOutcome, SmallResult } from './small-io.ts';
 
-/** Fewer are done by the system's threads, without one of our own. */
+/** Smaller batches use the libuv thread pool instead of the worker thread. */
 const BATCH_MIN = 8;
-/** Files of one job: who asks for one file more does not wait for thousands. */
+/**
+ * The maximum number of files per job, so that one request does not wait for thousands of others.
+ */
 const BATCH_MAX = 128;
-/** A thread without work ends after this. */
+/** An idle worker thread is terminated after this long. */
 const IDLE_MS = 10_000;
 
 interface Wanted {
   readonly name: string;
   readonly length: number;
-  /** Of a file to be written. */
+  /** The content to write; undefined for other operations. */
   readonly bytes: Uint8Array | undefined;
-  /** @param outcome undefined: not by the thread; the caller does it in another way. */
+  /**
+   * @param outcome Undefined if the worker thread did not handle the operation, so the caller must
+   * perform it.
+   */
   readonly done: (outcome: SmallOutcome | undefined, bytes: Uint8Array) => void;
 }
 
@@ -34,7 +42,7 @@ export class SmallBatches {
   #planned = false;
   #idle: NodeJS.Timeout | undefined;
 
-  /** @param through where files are written before they get their names. */
+  /** @param through The directory for temporary files. */
   constructor(folder: string, through: string) {
     this.#folder = folder;
     this.#through = through;
@@ -52,7 +60,10 @@ export class SmallBatches {
     this.#add('write', { name, length: bytes.byteLength, bytes, done });
   }
 
-  /** @param done gets when it was changed last, ms. */
+  /**
+   * Looks up a file.
+   * @param done Receives the modification time in ms.
+   */
   look(name: string, done: (outcome: SmallOutcome | undefined) => void): void {
     this.#add('look', { name, length: 0, bytes: undefined, done });
   }
@@ -75,7 +86,8 @@ export class SmallBatches {
   #start(op: SmallJob['op']): void {
     const waiting = this.#waiting[op].splice(0);
     if (waiting.length === 0) return;
-    // One that works is as near as the system's threads.
+    // A worker thread that is already busy costs no more than the thread pool, so it also gets
+    // small batches.
     if (waiting.length < BATCH_MIN && this.#underWay.length === 0) {
       for (const { done } of waiting) done(undefined, NOTHING);
       return;
@@ -117,9 +129,9 @@ export class SmallBatches {
 
   #begin(): Worker {
     const worker = new Worker(programPath('small-io-thread'));
-    // Whoever it worked for has been told that it does not, once it has failed.
+    // Ignore late results from a terminated worker, whose callers have already fallen back.
     worker.on('message', (result: SmallResult) => worker === this.#worker && this.#came(result));
-    // It could not begin, or had no memory: the files are there to be read and written all the same.
+    // If the worker fails to start or runs out of memory, its callers fall back to the thread pool.
     worker.on('error', () => this.#end(worker));
     worker.on('exit', () => this.#end(worker));
     return worker;

@@ -1,4 +1,4 @@
-/** The thread on which many small files are read and written: one answer for each job, in order. */
+/** The worker thread that reads and writes small files. It sends one result per job, in order. */
 import { parentPort } from 'node:worker_threads';
 import { doSmallJob, type SmallJob } from './small-io.ts';
 

@@ -1,14 +1,17 @@
 /**
- * Many small files read, written or looked at one after the other, on a thread of its own (small-io-thread.ts): each of its calls
- * takes microseconds, and would take several times as long by way of the system's threads and back. Bytes of all files
- * travel in one array.
+ * Reads, writes or stats many small files synchronously on a worker thread (small-io-thread.ts).
+ * Each call takes microseconds, and a round trip through the thread pool would take several times
+ * as long. The contents of all files are transferred in one array.
  */
 import fs from 'node:fs';
 import path from 'node:path';
 import { isSealed, UNSYNCED } from './layout.ts';
 
 export type SmallJob =
-  /** Into `folder`, by way of `through`. A file that is there, as long and sealed, stays. */
+  /**
+   * Writes each file in `through` and then moves it to `folder`. An existing sealed file of the
+   * same size is kept.
+   */
   | {
       readonly op: 'write';
       readonly folder: string;
@@ -18,14 +21,17 @@ export type SmallJob =
       readonly bytes: Uint8Array;
     }
   | {
-      /** `look`: when each was changed last, ms. */
+      /** `look` returns the modification time of each file in ms. */
       readonly op: 'read' | 'look';
       readonly folder: string;
       readonly names: readonly string[];
       readonly lengths: readonly number[];
     };
 
-/** `present`: a sealed file was there already. A number says how many bytes were read, or the time. */
+/**
+ * `present` means that a sealed file already existed. A number is the count of bytes read, or the
+ * modification time.
+ */
 export type SmallOutcome =
   | 'written'
   | 'present'
@@ -34,12 +40,12 @@ export type SmallOutcome =
 
 export interface SmallResult {
   readonly outcomes: readonly SmallOutcome[];
-  /** What was read, each file at the sum of the lengths that were asked before it. */
+  /** The data that was read. Each file starts at the sum of the requested lengths before it. */
   readonly bytes: Uint8Array;
 }
 
 const NOTHING = new Uint8Array(0);
-/** Only the owner of a file may read it without a trace of that. */
+/** O_NOATIME preserves the access time, but only the owner of a file may use it. */
 let readFlags = fs.constants.O_RDONLY | (process.platform === 'linux' ? fs.constants.O_NOATIME : 0);
 
 export function doSmallJob(job: SmallJob): SmallResult {
@@ -103,7 +109,10 @@ function writeOne(
   }
 }
 
-/** A thread that ended in the middle may have left its half: there is one at a time. */
+/**
+ * Creates a temporary file. An existing one is a leftover of a terminated thread, because only one
+ * thread runs at a time.
+ */
 function openNew(temporary: string): number {
   try {
     return fs.openSync(temporary, 'wx', 0o400);
@@ -114,12 +123,15 @@ function openNew(temporary: string): number {
   }
 }
 
-/** A link never replaces what another thread has put there meanwhile: what is durable is not replaced by what is not. */
+/**
+ * Moves a file into place. It uses `link`, which fails if the target exists, so that an unsynced
+ * file never replaces a durable one that another thread just stored.
+ */
 function place(temporary: string, file: string, size: number): SmallOutcome {
   try {
     fs.linkSync(temporary, file);
   } catch {
-    // There is one, or this disk has no links.
+    // Either the target exists or the file system does not support hard links.
     const present = fs.statSync(file, { throwIfNoEntry: false });
     if (present === undefined || present.size !== size || !isSealed(present)) {
       fs.renameSync(temporary, file);

@@ -1,10 +1,10 @@
-/** A file of this machine that is sent, possibly in several goes: it must be the same one in all of them. */
+/** A local file that is uploaded, possibly in several attempts. It must not change between them. */
 import { createReadStream } from 'node:fs';
 import { open, type FileHandle } from 'node:fs/promises';
 import { Readable } from 'node:stream';
 import { SkeinError } from '../../errors.ts';
 
-/** Read at once. */
+/** The size of each read. */
 const READ_BYTES = 1024 * 1024;
 
 export class SourceFile {
@@ -20,7 +20,7 @@ export class SourceFile {
     this.#modifiedMs = modifiedMs;
   }
 
-  /** @throws SkeinError OPTION_INVALID when it is none, or cannot be read */
+  /** @throws SkeinError OPTION_INVALID if the path is not a readable file. */
   static async open(file: string): Promise<SourceFile> {
     const handle = await open(file, 'r').catch((cause: unknown) => refuse(file, cause));
     try {
@@ -33,7 +33,10 @@ export class SourceFile {
     }
   }
 
-  /** The file from a byte on. Ends with SkeinError OPTION_INVALID when it cannot be read, or has changed since it was opened. */
+  /**
+   * Streams the file from `offset`. The stream fails with SkeinError OPTION_INVALID if the file is
+   * unreadable or has changed since it was opened.
+   */
   from(offset: number): Readable {
     return Readable.from(this.#pieces(offset), { objectMode: false });
   }

@@ -1,18 +1,18 @@
 /**
- * Files that are written over a long time are synced while they grow: the sync at their end is short, and the log of this
- * node, whose own syncs may have to wait for all that the system has not written, never waits for much.
+ * Syncs large files periodically while they are being written. This keeps the final sync short, and
+ * limits the dirty data that a sync of the Raft log may have to wait for.
  */
 import type { BlobDone } from '../../ports/blobs.ts';
 
-/** Written since the last sync began. */
+/** A new sync starts when this much has been written since the previous one began. */
 const SYNC_AHEAD_BYTES = 8 * 1024 * 1024;
 
 interface Growing {
   unsynced: number;
   syncing: boolean;
-  /** The system says it once only. */
+  /** The first sync error. It is saved because the kernel reports it only once. */
   failure: Error | undefined;
-  /** Waits for the sync that is under way. */
+  /** The callback that waits for the sync in progress. */
   end: BlobDone | undefined;
 }
 
@@ -20,7 +20,7 @@ export class SyncAhead {
   readonly #sync: (name: string, done: BlobDone) => void;
   readonly #files = new Map<string, Growing>();
 
-  /** @param sync calls back when all that was written before is on the disk. */
+  /** @param sync Calls back once everything written so far is on disk. */
   constructor(sync: (name: string, done: BlobDone) => void) {
     this.#sync = sync;
   }
@@ -44,7 +44,10 @@ export class SyncAhead {
     });
   }
 
-  /** It is written no more. @param done when all of it is on the disk, or with what any of its syncs has found. */
+  /**
+   * Finishes a file.
+   * @param done Called when the whole file is on disk, or with the first error of any of its syncs.
+   */
   end(name: string, done: BlobDone): void {
     const file = this.#files.get(name);
     this.forget(name);
@@ -61,7 +64,7 @@ export class SyncAhead {
     this.#sync(name, synced);
   }
 
-  /** It is no more. */
+  /** Stops tracking a file. */
   forget(name: string): void {
     this.#files.delete(name);
   }

@@ -1,7 +1,8 @@
 /**
- * Small blobs that are whole and not durable yet. Those that somebody waits for are synced together; the others when the
- * system has written them by itself, which costs next to nothing then: the log of this node shares the disk with them.
- * Until then a power cut may leave such a file its name without its bytes, but never a seal.
+ * Tracks small blobs that are complete but not durable yet. Blobs that a caller waits for are
+ * synced in batches. The others are synced after the kernel has written them back, which is nearly
+ * free and leaves the disk to the Raft log. Until then a power loss may leave such a file without
+ * its content, but never with a seal.
  */
 import { open } from 'node:fs/promises';
 import type { Cid } from '../../core/lib/ids.ts';
@@ -9,21 +10,27 @@ import type { BlobDone } from '../../ports/blobs.ts';
 import { inParallel } from '../in-parallel.ts';
 import { isUnsynced, SEAL, wholeFile } from './layout.ts';
 
-/** Those that somebody waits for and that came within this time are synced together. */
+/** Sync requests that arrive within this time are batched. */
 const SETTLE_MS = 20;
-/** Linux writes what is thirty seconds old. */
+/**
+ * The delay before a blob is synced without a request. Linux writes back dirty data after 30
+ * seconds.
+ */
 const LAZY_MS = 40_000;
-/** How often those that nobody waits for are looked at. */
+/** The interval between checks for blobs that have reached LAZY_MS. */
 const LAZY_EVERY_MS = 250;
-/** How many of them are synced then. */
+/** The maximum number of unrequested blobs that one check syncs. */
 const LAZY_TOGETHER_MAX = 32;
-/** More of them are synced without waiting for their time. */
+/** Above this number of unsynced blobs, syncing starts without waiting for LAZY_MS. */
 const UNSYNCED_MAX = 50_000;
-/** So many are synced by one call for their whole file system: each call of its own would wait for the disk. */
+/**
+ * A batch of at least this size is flushed by one sync of the whole file system, because each
+ * individual sync would wait for the disk.
+ */
 const TOGETHER_MIN = 100;
-/** The clock of a file system may be late by this. */
+/** File timestamps may lag behind the wall clock by this much. */
 const TICK_MS = 20;
-/** Syncs at a time: one of the system's four threads stays free for the log. */
+/** The number of concurrent syncs. One of libuv's four threads stays free for the Raft log. */
 const LANES = 3;
 
 interface Unsynced {
@@ -36,12 +43,12 @@ export class UnsyncedBlobs {
   readonly #syncFolder: () => Promise<void>;
   readonly #syncDisk: () => Promise<boolean>;
   readonly #blobs = new Map<Cid, Unsynced>();
-  /** Those of them that somebody waits for. */
+  /** The unsynced blobs that a caller is waiting for. */
   readonly #wanted = new Set<Cid>();
   #settling = false;
   #timer: NodeJS.Timeout | undefined;
 
-  /** @param syncDisk the whole file system; says false where that cannot be done. */
+  /** @param syncDisk Syncs the whole file system, and resolves to false if that is not possible. */
   constructor(
     fileOf: (name: string) => string,
     syncFolder: () => Promise<void>,
@@ -56,9 +63,10 @@ export class UnsyncedBlobs {
     return this.#blobs.has(cid);
   }
 
-  /** It was written and has its name. */
+  /** Registers a blob that was written and moved into place without a sync. */
   add(cid: Cid): void {
-    // The same was here before: who waits for that waits for this one.
+    // If the blob replaces an unsynced copy, the callers waiting for that copy now wait for this
+    // one.
     const waiting = this.#blobs.get(cid)?.waiting ?? [];
     this.#blobs.delete(cid);
     this.#blobs.set(cid, { since: performance.now(), waiting: [...waiting] });
@@ -126,7 +134,7 @@ export class UnsyncedBlobs {
             (error: unknown) => error as Error,
           );
     for (const [cid, blob] of due) {
-      // Another one of that name may have come meanwhile.
+      // The blob may have been written again during the sync.
       if (this.#blobs.get(cid) === blob) {
         this.#blobs.delete(cid);
         this.#wanted.delete(cid);
@@ -137,11 +145,13 @@ export class UnsyncedBlobs {
     this.#plan();
   }
 
-  /** @param syncedUntil what was last changed before, wall ms, is on the disk. */
+  /**
+   * @param syncedUntil Files last changed before this wall-clock time, in ms, are already on disk.
+   */
   async #sync(cid: Cid, syncedUntil: number): Promise<void> {
     const handle = await open(this.#fileOf(wholeFile(cid)), 'r').catch(
       (error: NodeJS.ErrnoException) => {
-        // Removed since.
+        // The blob has been removed.
         if (error.code === 'ENOENT') return undefined;
         throw error;
       },
@@ -149,7 +159,7 @@ export class UnsyncedBlobs {
     if (handle === undefined) return;
     try {
       if ((await handle.stat()).ctimeMs >= syncedUntil) await handle.datasync();
-      // Somebody may have written to it, or put a synced one in its place.
+      // Seal the file only if it was neither modified nor replaced by a synced copy.
       if (isUnsynced(await handle.stat())) await handle.utimes(new Date(), SEAL);
     } finally {
       await handle.close();

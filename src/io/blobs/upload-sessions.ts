@@ -1,10 +1,10 @@
 /**
- * Files that come over connections that may break. Whoever sends one gives it a name of his own, and when the connection
- * breaks asks how much has come, and sends the rest.
+ * Resumable uploads. The client chooses a name for each upload. After a connection failure it
+ * queries how much has arrived and sends the rest.
  *
- *     (nothing) → coming → broken off → coming → … → stored
+ *     (new) → receiving → interrupted → receiving → … → stored
  *
- * What breaks off is kept for UPLOAD_KEPT_MS, and lost with the process.
+ * An interrupted upload is kept for UPLOAD_KEPT_MS and does not survive a restart.
  */
 import type { Readable } from 'node:stream';
 import { isSkeinError, SkeinError } from '../../errors.ts';
@@ -12,28 +12,30 @@ import type { FolderBlobStore } from './folder-store.ts';
 import { IncomingFile, type Imported } from './import-file.ts';
 import { UPLOAD_KEPT_MS, UPLOADS_MAX } from './limits.ts';
 
-/** How far a file has come. */
+/** The progress of an upload. */
 export interface UploadState {
-  /** The rest begins there. */
+  /** The offset at which to resume. */
   readonly received: number;
-  /** All has come, and becomes durable: ask again. */
+  /** Whether all data has arrived and is being synced. The client should poll again. */
   readonly finishing: boolean;
   readonly stored: Imported | null;
 }
 
 interface Session {
   file: IncomingFile;
-  /** The one that comes now. */
+  /** The transfer in progress. */
   running: { readonly source: Readable; readonly over: Promise<unknown> } | undefined;
   stored: Imported | undefined;
-  /** Why it was refused: whoever lost the answer with the connection is told again. */
+  /**
+   * The error that rejected the upload. It is reported again in case the first response was lost.
+   */
   refused: SkeinError | undefined;
   timer: NodeJS.Timeout | undefined;
 }
 
 export class UploadSessions {
   readonly #store: FolderBlobStore;
-  /** The one that was heard of last is last. */
+  /** The sessions, least recently active first. */
   readonly #sessions = new Map<string, Session>();
 
   constructor(store: FolderBlobStore) {
@@ -41,8 +43,10 @@ export class UploadSessions {
   }
 
   /**
-   * @param source the file from `offset` on. What still comes over an earlier connection is given up.
-   * @throws SkeinError REQUEST_INVALID when `offset` is not where it broke off; BLOB_TOO_LARGE, BLOB_DISK_FULL, BLOB_STORE_FAILED, LIMIT_EXCEEDED; errors of `source`
+   * Receives an upload, aborting any transfer that is still running on an earlier connection.
+   * @param source The content from `offset` onwards.
+   * @throws SkeinError REQUEST_INVALID if `offset` is not the resume position; BLOB_TOO_LARGE,
+   * BLOB_DISK_FULL, BLOB_STORE_FAILED, LIMIT_EXCEEDED; errors of `source` are passed through.
    */
   async put(key: string, offset: number, source: Readable): Promise<Imported> {
     const session = this.#session(key);
@@ -67,14 +71,14 @@ export class UploadSessions {
       this.#begin(session);
     }
     session.refused = undefined;
-    // What came over an earlier connection has set it again as it ended.
+    // The aborted transfer restarted the expiry timer when it ended.
     clearTimeout(session.timer);
     const taken = this.#take(session, source);
     session.running = { source, over: taken.catch(() => undefined) };
     return taken;
   }
 
-  /** @throws SkeinError BLOB_NOT_FOUND; why it was refused */
+  /** @throws SkeinError BLOB_NOT_FOUND, or the error that rejected the upload. */
   async state(key: string): Promise<UploadState> {
     const session = this.#sessions.get(key);
     if (session === undefined)
@@ -82,7 +86,8 @@ export class UploadSessions {
         'BLOB_NOT_FOUND',
         `upload ${JSON.stringify(key)} was not found on this node: start it from the beginning`,
       );
-    // Whoever asks has lost the connection, whatever this end of it believes.
+    // A client that queries the state has lost its connection, even if this end has not noticed
+    // yet.
     while (session.running !== undefined && !session.file.finishing) await stop(session.running);
     if (session.refused !== undefined) throw session.refused;
     return {
@@ -104,7 +109,7 @@ export class UploadSessions {
     }
   }
 
-  /** From its first byte. */
+  /** Restarts the upload from its first byte. */
   #begin(session: Session): void {
     void session.file.drop().catch(() => undefined);
     session.file = new IncomingFile(this.#store);

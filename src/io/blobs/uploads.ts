@@ -1,4 +1,7 @@
-/** Files that go to a node over its API, and those that are only looked at. */
+/**
+ * Client-side implementations of `BlobPlace`: one uploads through a node's API, the other only
+ * measures files.
+ */
 import { hash } from 'node:crypto';
 import { open, stat } from 'node:fs/promises';
 import type { BlobFile, FileTree, TreeDetails } from '../../core/cell/spec/types.ts';
@@ -19,17 +22,17 @@ import { putKnown, type KnownPlace } from './put-known.ts';
 import { SourceFile } from './source-file.ts';
 import { PACK_BYTES_MAX, PACK_FILES_MAX, PACKED_BYTES_MAX } from './pack.ts';
 
-/** What the API of a node offers. */
+/** The blob operations of a node's API. */
 export interface BlobDoor {
-  /** Whether the node has this blob whole. */
+  /** Returns whether the node has the complete blob. */
   has(cid: Cid): Promise<boolean>;
-  /** Of at most `PACK_FILES_MAX` blobs those that the node does not have. */
+  /** Returns the CIDs that the node lacks. Accepts at most `PACK_FILES_MAX`. */
   missing(cids: readonly Cid[]): Promise<readonly Cid[]>;
   upload(bytes: Uint8Array): Promise<NamedBlob>;
   uploadFile(file: SourceFile): Promise<NamedBlob>;
-  /** Many small ones (pack.ts), in order. */
+  /** Uploads a pack of small files (see pack.ts) and returns their blobs in order. */
   uploadPack(pack: Uint8Array): Promise<readonly NamedBlob[]>;
-  /** Waits until the node has it. */
+  /** Resolves once the node has the blob. */
   fetch(cid: string): Promise<NamedBlob>;
   files(cid: string): Promise<readonly BlobFile[]>;
 }
@@ -38,7 +41,7 @@ export class Uploads implements BlobPlace {
   readonly #door: BlobDoor;
   readonly #cache: string;
 
-  /** @param cache folder for what is known of files that were sent. */
+  /** @param cache The directory in which the CIDs of uploaded files are cached. */
   constructor(door: BlobDoor, cache: string) {
     this.#door = door;
     this.#cache = cache;
@@ -61,7 +64,7 @@ export class Uploads implements BlobPlace {
     const named: NamedBlob[] = [];
     const small: number[] = [];
     await inParallel([...files.entries()], async ([at, file]) => {
-      // One alone is no pack.
+      // A single file is not worth a pack.
       if (files.length > 1 && (await stat(file)).size <= PACKED_BYTES_MAX) small.push(at);
       else named[at] = await this.#put(file);
     });
@@ -74,7 +77,10 @@ export class Uploads implements BlobPlace {
     return named;
   }
 
-  /** A large file is read before it is sent: mostly the node has it already, from an earlier try or an earlier run. */
+  /**
+   * Uploads a file. A large file is hashed first, because the node often has it from an earlier
+   * attempt or run.
+   */
   async #put(file: string): Promise<NamedBlob> {
     if ((await stat(file)).size >= BLOB_CHUNK_BYTES) {
       const named = await nameOfFile(file);
@@ -101,7 +107,7 @@ export class Uploads implements BlobPlace {
     return encoded && { cid: (await this.putBytes(encoded.bytes)).cid, digest: encoded.digest };
   }
 
-  /** Mostly the node has it already, from an earlier run. */
+  /** Uploads `bytes` unless the node already has them, which is common after an earlier run. */
   async putBytes(bytes: Uint8Array): Promise<NamedBlob> {
     const named = await nameOfBytes(bytes);
     return (await this.#door.has(named.cid)) ? named : await this.#door.upload(bytes);
@@ -116,7 +122,7 @@ export class Uploads implements BlobPlace {
   }
 }
 
-/** The next pack: as many of these files as fit. */
+/** Builds a pack from as many files as fit, starting at index `first`. */
 async function packFrom(
   files: readonly string[],
   small: readonly number[],
@@ -133,7 +139,10 @@ async function packFrom(
   return { bytes: encodePack(read), positions: small.slice(first, first + read.length) };
 }
 
-/** No more than a pack takes, should the file have grown: then it is not the one that was found, which is noticed. */
+/**
+ * Reads at most PACKED_BYTES_MAX. If the file has grown beyond that, the caller detects that it has
+ * changed.
+ */
 async function readSmall(file: string): Promise<Uint8Array> {
   const handle = await open(file, 'r');
   try {
@@ -151,7 +160,10 @@ async function readSmall(file: string): Promise<Uint8Array> {
   }
 }
 
-/** For a run that is planned or drawn, never submitted: files have their sizes, and the name of an empty one. */
+/**
+ * A `BlobPlace` for runs that are planned or drawn but never submitted. Files get their real size
+ * and the CID of the empty blob.
+ */
 export class NoUploads implements BlobPlace {
   async putFiles(files: readonly string[]): Promise<readonly NamedBlob[]> {
     const cid = cidOf('raw', await sha256(new Uint8Array()));

@@ -1,18 +1,21 @@
-/** zstd of Node.js, which has it from 22.15 and 23.8 on: with an older one nothing is compressed here, nor sent so to here. */
+/**
+ * Compression with the zstd of Node.js 22.15, 23.8 and later. On older versions the node neither
+ * sends nor receives compressed data.
+ */
 import zlib from 'node:zlib';
 import { SAVING_MIN, type Compressor } from '../../ports/compressor.ts';
 import { BLOB_PIECE_BYTES } from '../../protocol/limits.ts';
 
-/** A piece is the whole of what is compressed together, and all the memory that undoing it may take. */
+/** Each piece is compressed separately, so its size also bounds the memory for decompression. */
 const WINDOW_LOG = Math.log2(BLOB_PIECE_BYTES);
-/** The fastest of the usual ones: the next ones take half as long again and save a tenth more. */
+/** The fastest standard level. The next levels take 50 % longer and save 10 % more. */
 const LEVEL = 1;
-/** zlib takes no less for the memory that it writes to. */
+/** The smallest output buffer that zlib accepts. */
 const CHUNK_BYTES_MIN = 64;
 
-/** @returns undefined where this Node.js has none. */
+/** Returns undefined if this version of Node.js has no zstd. */
 export function zstdCompressor(): Compressor | undefined {
-  // Types say that it is there; Node.js 22.0 to 22.14 says otherwise.
+  // The type declarations include zstd, but Node.js 22.0 to 22.14 lacks it.
   if ((zlib.zstdCompress as unknown) === undefined) return undefined;
   const { ZSTD_c_compressionLevel, ZSTD_c_windowLog, ZSTD_d_windowLogMax } = zlib.constants;
   const compressing = { [ZSTD_c_compressionLevel]: LEVEL, [ZSTD_c_windowLog]: WINDOW_LOG };
@@ -20,13 +23,14 @@ export function zstdCompressor(): Compressor | undefined {
   return {
     compress(bytes, done) {
       const bytesMax = Math.floor(bytes.byteLength * (1 - SAVING_MIN));
-      // Into one piece of memory: else there and back between threads for each 16 KiB.
+      // Use one output buffer. The default would need a round trip between threads for every 16
+      // KiB.
       const options = {
         chunkSize: Math.max(CHUNK_BYTES_MIN, bytesMax),
         maxOutputLength: Math.max(1, bytesMax),
         params: compressing,
       };
-      // More than that is an error, and ends it.
+      // Compression fails as soon as the output exceeds `bytesMax`.
       zlib.zstdCompress(bytes, options, (error, compressed) =>
         done(error === null ? compressed : undefined),
       );

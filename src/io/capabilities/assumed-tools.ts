@@ -1,4 +1,7 @@
-/** Programs that no node has looked for yet: a node looks for most of them when a run requires them. */
+/**
+ * Planning assumes that a tool exists if no node has looked for it yet, because nodes look for most
+ * tools only when a run requires them.
+ */
 import { requiresOf } from '../../core/cell/spec/foreach-spec.ts';
 import { ownTools } from '../../core/cell/spec/builtin-tools.ts';
 import type { Capabilities, ModuleSpec, Requires } from '../../core/cell/spec/types.ts';

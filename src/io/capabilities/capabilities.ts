@@ -1,4 +1,4 @@
-/** What this machine offers to modules, found out when the node starts. */
+/** Detects the capabilities of this host when the node starts. */
 import { availableParallelism, loadavg, totalmem } from 'node:os';
 import { ownTools } from '../../core/cell/spec/builtin-tools.ts';
 import type { Capabilities } from '../../core/cell/spec/types.ts';
@@ -6,16 +6,22 @@ import { probeGpus } from './gpus.ts';
 import { probeTools, standardTools } from './tools.ts';
 
 export interface CapabilityOptions {
-  /** Cpu slots offered. @default the cores that this process may use */
+  /**
+   * The number of CPU slots.
+   * @default the cores available to this process
+   */
   readonly slots?: number;
   readonly labels: Readonly<Record<string, string>>;
-  /** Names of further tools to look for. @default none */
+  /**
+   * Additional tools to look for.
+   * @default none
+   */
   readonly tools?: readonly string[];
 }
 
 /**
- * Never rejects: what cannot be found out is not offered. Takes as long as the slowest tool, at most a few seconds; what
- * was asked once in this process is not asked again.
+ * Detects the capabilities and never rejects; anything undetectable is omitted. It takes as long as
+ * the slowest tool, at most a few seconds. Results are cached per process.
  */
 export async function probeCapabilities(options: CapabilityOptions): Promise<Capabilities> {
   const [tools, gpus] = await Promise.all([
@@ -34,13 +40,16 @@ export async function probeCapabilities(options: CapabilityOptions): Promise<Cap
   };
 }
 
-/** Bytes; in a container what the container may use. */
+/** Returns the total memory in bytes, or the container's limit if that is lower. */
 export function usableMemory(): number {
   const constrained = process.constrainedMemory();
   return constrained > 0 && constrained < totalmem() ? constrained : totalmem();
 }
 
-/** Load average of the last minute divided by cores: 1 = all of them busy. Windows has none: 0. */
+/**
+ * Returns the one-minute load average per core, where 1 means fully busy. It is always 0 on
+ * Windows.
+ */
 export function loadAverage(): number {
   return Math.round(((loadavg()[0] ?? 0) / availableParallelism()) * 100) / 100;
 }

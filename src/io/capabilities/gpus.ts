@@ -1,4 +1,4 @@
-/** Names of the graphics processors that modules can use. Quiet: a machine without any has none, and nothing fails. */
+/** Detects the GPUs that modules can use. Detection never fails; it finds no GPUs instead. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ask } from './tools.ts';
@@ -9,7 +9,10 @@ const NVIDIA_FOLDER = '/proc/driver/nvidia/gpus';
 
 let probed: Promise<string[]> | undefined;
 
-/** One name per device, so two equal cards are two entries. Asked once per process. */
+/**
+ * Returns one name per device, so identical GPUs appear more than once. The result is cached per
+ * process.
+ */
 export function probeGpus(): Promise<string[]> {
   probed ??= askAll();
   return probed;
@@ -26,7 +29,7 @@ async function askAll(): Promise<string[]> {
     );
   const others =
     process.platform === 'linux' ? namesOfLspci((await ask('lspci', ['-mm'])) ?? '') : [];
-  // The driver knows NVIDIA's cards better than the bus does.
+  // Prefer the driver's names for NVIDIA GPUs to those from lspci.
   return bounded([
     ...driver,
     ...(driver.length > 0 ? others.filter((name) => !/nvidia/i.test(name)) : others),
@@ -40,7 +43,10 @@ export function namesOfNvidiaSmi(text: string): string[] {
     .filter((line) => line !== '' && !/^(no devices|nvidia-smi|failed|error)/i.test(line));
 }
 
-/** Lines such as `01:00.0 "VGA compatible controller" "Intel Corporation" "UHD Graphics 620" -r07 …`. Emulated screens of virtual machines do not count. */
+/**
+ * Parses lines such as `01:00.0 "VGA compatible controller" "Intel Corporation" "UHD Graphics 620"
+ * -r07 …`. The emulated adapters of virtual machines are skipped.
+ */
 export function namesOfLspci(text: string): string[] {
   const names: string[] = [];
   for (const line of text.split('\n')) {

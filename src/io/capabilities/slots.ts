@@ -1,20 +1,23 @@
-/** How many modules the limits of this machine allow at a time: more would only be begun to be handed back. */
+/**
+ * Caps the slot count by the system's limits on open files and processes. Modules beyond those
+ * limits would fail to start and be requeued.
+ */
 import { limitsOf, processesLeft } from '../process-limits.ts';
 
-/** Of a supervisor for itself, and while files are moved. */
+/** File descriptors reserved for the supervisor itself and for moving files. */
 const DESCRIPTORS_RESERVED = 64;
-/** What it prints comes through a pipe and goes into a file; a pooled process has a channel, too. */
+/** A module needs a pipe and a file for its log, and a pooled process also needs an IPC channel. */
 const DESCRIPTORS_PER_MODULE = 3;
-/** The threads of the supervisor and of pooled processes. */
+/** Reserved for the threads of the supervisor and of pooled processes. */
 const PROCESSES_RESERVED = 64;
-/** A shell and what it starts. */
+/** A module needs a shell and the command that the shell starts. */
 const PROCESSES_PER_MODULE = 2;
-/** A launcher takes so many descriptors and so many processes beyond those of a module. */
+/** The number of extra file descriptors, and of extra processes, that each launcher needs. */
 const PER_LAUNCHER = 2;
 
 export interface SlotsAllowed {
   readonly slots: number;
-  /** Why they are fewer than were asked for, for people; '' when they are not. */
+  /** A message that explains why there are fewer slots than requested, or '' if there are not. */
   readonly why: string;
 }
 
@@ -34,7 +37,10 @@ export function slotsAllowed(
   return { slots, why: `using ${slots} slots instead of ${asked}: ${cause}` };
 }
 
-/** How many launchers fit into what these slots leave: commands that start faster must not be handed back for it. */
+/**
+ * Returns how many launchers fit into the limits that `slots` leaves. Launchers only speed up
+ * starts, so they must not cause modules to be requeued.
+ */
 export function launchersAllowed(
   slots: number,
   openFiles = limitsOf('self').openFiles?.soft ?? Infinity,
@@ -47,7 +53,10 @@ export function launchersAllowed(
   return Math.max(0, Math.floor(left / PER_LAUNCHER));
 }
 
-/** At least one, which waits until there is room. */
+/**
+ * Returns how many times `each` fits into `left`, but at least 1. That one module then waits until
+ * resources are free.
+ */
 function share(left: number, each: number): number {
   return Math.max(1, Math.floor(left / each));
 }

@@ -1,6 +1,7 @@
 /**
- * Looks for programs again and again while runs require them. A file that is the same as before is not asked again, and
- * one whose version nobody needs is never executed: a pipeline may name any program, also one that takes no options.
+ * Looks for tools repeatedly while runs require them. An unchanged executable is not probed again.
+ * A tool is never executed unless its version is needed, because a pipeline may name any program,
+ * including one that ignores its options.
  */
 import { statSync } from 'node:fs';
 import type { WantedTool } from '../../core/lib/wanted-tool.ts';
@@ -8,24 +9,26 @@ import type { ToolFinder } from '../../ports/tools.ts';
 import { inParallel } from '../in-parallel.ts';
 import { askTool, findTool, isKnownTool } from './tools.ts';
 
-/** One that did not answer, such as docker without its engine, is asked again after this long. */
+/**
+ * A tool that failed its probe, such as docker without its daemon, is probed again after this long.
+ */
 const ASK_AGAIN_MS = 30_000;
-/** Remembered; more than are ever wanted at a time. */
+/** The size of the result cache, which is far more than is needed at one time. */
 const ANSWERS_MAX = 1024;
 
 interface Answer {
-  /** Of the file that was asked. */
+  /** Identifies the executable that was probed; see `identityOf`. */
   readonly identity: string;
   readonly version: string | undefined;
   readonly askedAt: number;
 }
 
 export interface ToolFinderInit {
-  /** As the variable PATH. */
+  /** Returns the search path, in the format of PATH. */
   readonly path: () => string;
-  /** Those that were named for this node, which are always asked. */
+  /** The tools named with `--tool`, which are always probed for their version. */
   readonly named: readonly string[];
-  /** Monotonic ms. */
+  /** Returns monotonic time in ms. */
   readonly now: () => number;
 }
 
@@ -47,7 +50,7 @@ export class PathToolFinder implements ToolFinder {
     void inParallel(tools, look).then(end, end);
   }
 
-  /** @returns undefined when it is not here. */
+  /** Returns the version of a tool, or undefined if the tool is not available. */
   async #versionOf({ name, withVersion }: WantedTool): Promise<string | undefined> {
     const path = this.#init.path();
     const file = findTool(name, path);
@@ -69,7 +72,7 @@ export class PathToolFinder implements ToolFinder {
   }
 }
 
-/** Another one after an update. '' when it has just gone. */
+/** Returns a string that changes when the file is updated, or '' if the file no longer exists. */
 function identityOf(file: string): string {
   const found = statSync(file, { throwIfNoEntry: false });
   return found === undefined ? '' : `${file} ${found.ino} ${found.size} ${found.mtimeMs}`;

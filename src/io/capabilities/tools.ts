@@ -1,11 +1,14 @@
-/** Which tools are here and in which version: asked of the tools themselves, in parallel, each once per process. */
+/** Detects installed tools and their versions by running them, in parallel and once per process. */
 import { execFile } from 'node:child_process';
 import { accessSync, constants } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { baseEnvironment } from '../executor/shared/environment.ts';
 
-/** Looked for on every node when it starts; others when `--tool NAME` names them, or when a run requires them. */
+/**
+ * Every node looks for these tools at startup. It looks for others if `--tool NAME` names them or a
+ * run requires them.
+ */
 export const standardTools = [
   'node',
   'python3',
@@ -20,20 +23,20 @@ export const standardTools = [
   'cargo',
 ] as const;
 
-/** Tools probed by one node. */
+/** The maximum number of tools that one node probes. */
 export const TOOLS_MAX = 256;
-/** A tool that does not answer in this time is not offered. */
+/** A tool that does not respond within this time counts as unavailable. */
 const PROBE_MS = 5_000;
 const ANSWER_BYTES_MAX = 64 * 1024;
 const VERSION_LENGTH_MAX = 64;
 
-/** How to ask, where it is not `--version`. */
+/** The arguments that print the version, for tools that do not use `--version`. */
 const questions: Readonly<Record<string, readonly (readonly string[])[]>> = {
-  // Only an engine that answers can run a container.
+  // Query the daemon, because the client alone cannot run containers.
   docker: [['version', '--format', '{{.Server.Version}}']],
   ffmpeg: [['-version']],
   ffprobe: [['-version']],
-  // Its `--version` may name the version of the tool chain first.
+  // `gcc --version` may print the version of the toolchain first.
   gcc: [['-dumpfullversion', '-dumpversion'], ['-dumpversion']],
   go: [['version']],
   java: [['-version']],
@@ -41,15 +44,23 @@ const questions: Readonly<Record<string, readonly (readonly string[])[]>> = {
   openssl: [['version']],
 };
 
-/** `version` is only said to what somebody named for this node: to another program it may be the name of a file. */
+/**
+ * The default arguments to try. A bare `version` is tried only for tools named with `--tool`,
+ * because other programs may treat it as a file name.
+ */
 const usualQuestions = [['--version'], ['-version']] as const;
 
-/** Tools that Apple ships as stubs: without the developer tools they open a window instead of answering. */
+/**
+ * Apple ships these tools as stubs, which open a dialog if the developer tools are not installed.
+ */
 const appleStubs: ReadonlySet<string> = new Set(['git', 'gcc', 'make', 'python3', 'clang', 'cc']);
 
 const probed = new Map<string, Promise<string | undefined>>();
 
-/** @returns name → version, '' when it is here but tells no version; without those that are not here. */
+/**
+ * Returns the version of each available tool by name. The version is '' if the tool does not report
+ * one.
+ */
 export async function probeTools(names: Iterable<string>): Promise<Record<string, string>> {
   const asked = [...new Set(names)].slice(0, TOOLS_MAX).sort();
   const versions = await Promise.all(asked.map((name) => probeTool(name)));
@@ -70,10 +81,10 @@ function probeTool(name: string): Promise<string | undefined> {
 }
 
 /**
- * Asks a tool for its version.
- * @param path like the variable PATH.
- * @param isNamed somebody named it for this node.
- * @returns undefined when it is not on the path, fails, or does not answer in time.
+ * Runs a tool to get its version.
+ * @param path The search path, in the format of PATH.
+ * @param isNamed Whether the tool was named with `--tool`.
+ * @returns Undefined if the tool is not on the path, fails or times out.
  */
 export async function askTool(
   name: string,
@@ -96,19 +107,25 @@ export async function askTool(
     const answer = await ask(file, question);
     if (answer !== undefined) return parseVersion(answer);
   }
-  // What was named by the user and is there counts, also when it knows no such option.
+  // An unknown tool counts as available even if it has no version option.
   return isKnownTool(name) ? undefined : '';
 }
 
-/** First thing in the text that looks like a version: `6.1.1`, `4.3`, `1.8.0_392` → `1.8.0`, `go1.22rc1` → `1.22`. @returns '' if there is none. */
+/**
+ * Returns the first version number in `text`, or ''. For example, `1.8.0_392` gives `1.8.0` and
+ * `go1.22rc1` gives `1.22`.
+ */
 export function parseVersion(text: string): string {
   const dotted = /(?<![\d.])\d{1,9}(?:\.\d{1,9}){1,3}/.exec(text);
-  // A lone number only where it stands as a version: `17`, `v24`, `version 7`.
+  // A number without dots counts only where it looks like a version: `17`, `v24`, `version 7`.
   const lone = dotted ?? /(?:^|version[ "]+|\bv)(\d{1,9})(?![\w.-])/im.exec(text);
   return (lone?.[1] ?? lone?.[0] ?? '').slice(0, VERSION_LENGTH_MAX);
 }
 
-/** Whether all that is known of how to ask it says that it is of use only when it answers. */
+/**
+ * Returns whether Skein knows how to probe a tool. Such a tool counts as available only if the
+ * probe succeeds.
+ */
 export function isKnownTool(name: string): boolean {
   return Object.hasOwn(questions, name) || (standardTools as readonly string[]).includes(name);
 }
@@ -123,14 +140,14 @@ export function findTool(name: string, path: string): string | undefined {
         accessSync(file, constants.X_OK);
         return file;
       } catch {
-        // Not in this folder.
+        // Try the next directory.
       }
     }
   }
   return undefined;
 }
 
-/** @returns what it printed, undefined when it failed or was too slow. Quiet: nothing reaches the terminal. */
+/** Runs a program and returns its captured output, or undefined if it fails or times out. */
 export function ask(file: string, args: readonly string[]): Promise<string | undefined> {
   return new Promise((resolve) => {
     const options = {
@@ -146,7 +163,7 @@ export function ask(file: string, args: readonly string[]): Promise<string | und
         resolve(error === null ? `${stdout}\n${stderr}`.trim() : undefined),
       );
       child.stdin?.end();
-      // A child of a killed tool may hold the output open: it is not waited for.
+      // A child of a killed tool may keep the output open, so do not wait for it to close.
       child.once('exit', (code) => {
         if (code !== 0) resolve(undefined);
       });

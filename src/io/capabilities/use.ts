@@ -1,9 +1,12 @@
-/** How much of this machine is in use now. */
+/** Measures the current memory and disk usage of this host. */
 import { statfs } from 'node:fs';
 import type { MachineRoom } from '../../protocol/messages.ts';
 import { usableMemory } from './capabilities.ts';
 
-/** @param folder on the disk that counts. @param done not called where the disk cannot be asked. */
+/**
+ * @param folder A directory on the disk to measure.
+ * @param done Not called if the disk cannot be queried.
+ */
 export function roomOfMachine(folder: string, done: (room: MachineRoom) => void): void {
   statfs(folder, (error, disk) => {
     if (error !== null) return;

@@ -1,16 +1,17 @@
 /**
- * One process, one data directory. The lock is a bound unix socket in the directory, since the system lets go of it
- * however the process ends; the same socket is the door for the local CLI.
+ * Locks a data directory for one process. The lock is a bound Unix socket in the directory, because
+ * the kernel releases it however the process ends. The local CLI connects to the same socket.
  *
- * Replacing what a dead process left is where such locks go wrong (two starters both find it dead, the slower one
- * removes the lock of the faster). Here no name is ever used twice, so removing a dead one can hit no one else:
- *  1. Bind `lock-<random>` and listen. Only then look.
- *  2. Connect to every other `lock-*`. Refused: its process is gone for ever, remove it, unless it is one of another
- *     machine (lock-host.ts). Answered: withdraw.
- *  3. Nobody answered and the own file is still there (it may have been taken for dead between bind and listen): held.
- *     Whoever comes later has to see it in step 2.
- *  4. Point the well-known name, a symbolic link, at it: now others stop trying at once.
- * Two that see each other both withdraw and try again after random delays.
+ * Such locks usually fail when replacing a stale lock: two processes both find it stale, and the
+ * slower one deletes the faster one's new lock. Here a name is never reused, so deleting a stale
+ * lock cannot affect a live one:
+ *  1. Bind `lock-<random>` and listen, before looking at other locks.
+ *  2. Connect to every other `lock-*`. If that is refused, the lock is stale: delete it, unless it
+ *     belongs to another host (lock-host.ts). If it is accepted, withdraw.
+ *  3. If no other lock is live and our own file still exists (it may have looked stale between bind
+ *     and listen), we hold the lock. Any later process sees it in step 2.
+ *  4. Point the well-known symbolic link at our lock, so that other processes give up at once.
+ * Two processes that see each other both withdraw and retry after random delays.
  */
 import { randomInt } from 'node:crypto';
 import { mkdirSync, readlinkSync, renameSync, rmSync, symlinkSync } from 'node:fs';
@@ -23,38 +24,47 @@ import { LockFolder, type BoundLock } from './lock-folder.ts';
 import { isSharedFolder, thisHost, type LockHost } from './lock-host.ts';
 import { makePrivateFolder, openFolderWarnings } from './ownership.ts';
 
-/** How long starters that block each other try again. */
+/** How long processes that block each other keep retrying. */
 export const LOCK_WAIT_MS = 5_000;
-/** Longest random delay between two tries. */
+/** The longest random delay between two attempts. */
 const RETRY_DELAY_MS = 40;
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 export interface DataDirOptions {
-  /** From `--data-dir`. @default the first slot below `$XDG_DATA_HOME/skein` that is free */
+  /**
+   * The value of `--data-dir`.
+   * @default the first free numbered directory under `$XDG_DATA_HOME/skein`
+   */
   readonly dataDir?: string | undefined;
   /** @default process.env */
   readonly env?: Environment;
-  /** This machine, when several use the same data directories. @default found out, by the kind of file system */
+  /**
+   * The identity of this host, for data directories that several hosts share.
+   * @default detected from the file system type
+   */
   readonly host?: LockHost;
 }
 
 export interface DataDir {
-  /** Absolute; exists, with mode 0700 if it was made here. */
+  /** The absolute path. The directory exists, and has mode 0700 if Skein created it. */
   readonly path: string;
-  /** Undefined for a directory that was named. */
+  /** The number of a default directory; undefined for an explicit `--data-dir`. */
   readonly slot: number | undefined;
-  /** Where the CLI finds this node. */
+  /** The socket on which the CLI reaches this node. */
   readonly socketPath: string;
-  /** Sentences for the user about others who could read or replace what is there. */
+  /** Warnings about other users who could read or replace the directory's contents. */
   readonly warnings: readonly string[];
-  /** Bound (0600) and listening. Connections are closed at once until somebody else listens to its `connection` event. */
+  /**
+   * The listening lock socket (mode 0600). It closes connections at once until another `connection`
+   * listener is added.
+   */
   readonly server: Server;
-  /** Gives the directory back. Idempotent. */
+  /** Releases the lock. Idempotent. */
   release(): void;
 }
 
-/** @throws SkeinError DATA_DIR_LOCKED, or OPTION_INVALID when the directory cannot be used at all. */
+/** @throws SkeinError DATA_DIR_LOCKED, or OPTION_INVALID if the directory is unusable. */
 export async function acquireDataDir(options: DataDirOptions = {}): Promise<DataDir> {
   const env = options.env ?? process.env;
   if (options.dataDir !== undefined) {
@@ -78,7 +88,10 @@ export async function acquireDataDir(options: DataDirOptions = {}): Promise<Data
   );
 }
 
-/** @returns what is known of who has it, or '', when it cannot be had. */
+/**
+ * Tries to lock a directory. If it is locked already, returns a description of the holder, which
+ * may be ''.
+ */
 async function tryAcquire(
   path: string,
   slot: number | undefined,
@@ -111,8 +124,9 @@ async function tryAcquire(
 }
 
 /**
- * Where the socket is found. A folder with a known name may have been made by somebody else, who would then hear what
- * is meant for this node: Linux does without it, since the socket is also reached through the data directory.
+ * Chooses the socket path. A directory with a predictable name may have been created by another
+ * user, who could then intercept requests. In that case Linux avoids it, because the socket is also
+ * reachable through the data directory.
  */
 function socketPlace(path: string, env: Environment): Pick<DataDir, 'socketPath' | 'warnings'> {
   const socketPath = socketPathOf(path, env);
@@ -147,12 +161,12 @@ async function lockFolder(locks: LockFolder): Promise<BoundLock | undefined> {
   }
 }
 
-/** Name of the lock that is held. */
+/** Returns the name of the lock that `link` points to, or ''. */
 function holderOf(link: string): string {
   try {
     return basename(readlinkSync(link));
   } catch {
-    // Nobody holds it yet, or it is about to be replaced.
+    // No process holds the lock yet, or the link is being replaced.
     return '';
   }
 }
@@ -173,7 +187,7 @@ function held(
   const release = (): void => {
     if (released) return;
     released = true;
-    // In this order: nobody else can hold the directory while the links are removed.
+    // Delete the links before unlocking, so that they cannot belong to a new holder.
     for (const link of links) rmSync(link, { force: true });
     locks.unbind(lock);
     locks.close();
@@ -181,7 +195,7 @@ function held(
   return { ...place, server, release };
 }
 
-/** Makes or replaces a symbolic link atomically. */
+/** Creates or replaces a symbolic link atomically. */
 function pointAt(link: string, target: string): void {
   const temporary = `${link}.new`;
   rmSync(temporary, { force: true });

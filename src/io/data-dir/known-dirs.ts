@@ -1,6 +1,7 @@
 /**
- * Data directories of this user that nodes have had: the default ones, and those that were named. A named one may be
- * anywhere, so a node leaves a note about it where the command line looks: `named/…` beside the default ones.
+ * Lists the data directories that this user's nodes have used. An explicit `--data-dir` can be
+ * anywhere, so the node records its path under `named/`, beside the default directories, where the
+ * CLI finds it.
  */
 import { createHash } from 'node:crypto';
 import {
@@ -18,17 +19,20 @@ import { dataRoot, slotNames } from '../paths.ts';
 type Environment = Readonly<Record<string, string | undefined>>;
 
 const NOTES_FOLDER = 'named';
-/** The newest ones are kept. */
+/** The number of recorded paths to keep. The oldest are deleted first. */
 const NOTES_MAX = 64;
 
-/** The default ones by number, then those that were named, the last used one first. */
+/** Returns the default directories by number, then the explicit ones, most recently used first. */
 export function knownDataDirs(env: Environment = process.env): string[] {
   const root = dataRoot(env);
   const usual = slotNames(root).map((name) => join(root, name));
   return [...new Set([...usual, ...notesIn(join(root, NOTES_FOLDER)).map(({ dir }) => dir)])];
 }
 
-/** Nothing depends on it: where no note can be left, the directory has to be named each time. */
+/**
+ * Records a data directory, on a best-effort basis. Without the record, the CLI needs `--data-dir`
+ * each time.
+ */
 export function rememberDataDir(dir: string, env: Environment = process.env): void {
   const root = dataRoot(env);
   if (dirname(dir) === root) return;
@@ -40,7 +44,7 @@ export function rememberDataDir(dir: string, env: Environment = process.env): vo
     const old = notesIn(folder).filter((note, at) => at >= NOTES_MAX || !existsSync(note.dir));
     for (const { file } of old) rmSync(file, { force: true });
   } catch {
-    // A home folder that is read-only, or none.
+    // The home directory is read-only or missing.
   }
 }
 
@@ -60,7 +64,7 @@ function notesIn(folder: string): DirNote[] {
   }
 }
 
-/** Another node may just have removed it. */
+/** Reads one record. Returns none on error, because another node may just have deleted it. */
 function noteOf(file: string): DirNote[] {
   try {
     const dir = readFileSync(file, 'utf8').trimEnd();

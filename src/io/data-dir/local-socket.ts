@@ -1,4 +1,7 @@
-/** How the command line reaches the node of a data directory, and that it is that node and not somebody else's. */
+/**
+ * Finds the socket of a data directory for the CLI, and checks that another user does not control
+ * it.
+ */
 import { lstatSync, openSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { SOCKET_NAME, socketPathOf } from '../paths.ts';
@@ -8,16 +11,17 @@ type Environment = Readonly<Record<string, string | undefined>>;
 
 export interface LocalSocket {
   readonly path: string;
-  /** Why nothing may be sent there, or ''. */
+  /** The reason why the socket must not be used, or ''. */
   readonly problem: string;
 }
 
-/** Folders with long paths, open until this process ends. */
+/** File descriptors of directories with long paths. They stay open until the process exits. */
 const descriptors = new Map<string, number>();
 
 /**
- * Long paths fit no socket address. Linux reaches the socket in the data directory through a descriptor of that folder;
- * elsewhere it is in a folder with a known name, which has to be private.
+ * Returns the socket of a data directory. A long path does not fit in a socket address, so Linux
+ * reaches the socket through a file descriptor of the directory. Other systems use a directory with
+ * a predictable name, which must be private.
  */
 export function localSocketOf(dataDir: string, env: Environment = process.env): LocalSocket {
   const folder = resolve(dataDir);

@@ -1,36 +1,46 @@
-/** The lock sockets of one data directory: bind one, look at the others. How they make a lock: see data-dir.ts. */
+/**
+ * Binds and probes the lock sockets of one data directory. See data-dir.ts for the locking
+ * algorithm.
+ */
 import { randomBytes } from 'node:crypto';
 import { chmodSync, closeSync, existsSync, openSync, readdirSync, rmSync } from 'node:fs';
 import { connect, createServer, type Server } from 'node:net';
 import { basename, dirname, join } from 'node:path';
 import { forgetHost, holderElsewhere, tellHost, type LockHost } from './lock-host.ts';
 
-/** Longest path of a unix socket that every system takes (macOS 103, Linux 107). */
+/** The longest Unix socket path that every system accepts (macOS 103, Linux 107). */
 const SOCKET_PATH_BYTES_MAX = 103;
 const LOCK_NAME_BYTES = 'lock-'.length + 16;
 
 export interface BoundLock {
-  /** File name, never used twice. */
+  /** The file name, which is never reused. */
   readonly name: string;
   readonly server: Server;
 }
 
 export class LockFolder {
-  /** Symbolic link to the lock that is held; beside the locks, so that all starters see it. */
+  /**
+   * A symbolic link to the held lock. It is in the same directory as the locks, so every starting
+   * process sees it.
+   */
   readonly holderLink: string;
   readonly #folder: string;
   readonly #prefix: string;
-  /** Prefix of paths given to the system: it may be shorter than the folder. */
+  /** The directory path to use in system calls. It may be a shorter alias of `#folder`. */
   readonly #reach: string;
   readonly #descriptor: number | undefined;
   readonly #host: LockHost | undefined;
-  /** Why it cannot be had, and how it can, when a process on another machine has it; '' = it is not that. */
+  /**
+   * If a process on another host holds the lock, a message that names the host and the remedy;
+   * otherwise ''.
+   */
   elsewhere = '';
 
   /**
-   * Long paths fit no socket address. Linux reaches them through a descriptor of the folder; elsewhere the locks lie
-   * beside the well-known socket, which has a short path then.
-   * @param host this machine, if others may use the folder as well
+   * A long path does not fit in a socket address. Linux then uses a file descriptor of the
+   * directory, and other systems put the locks beside the well-known socket, which has a short
+   * path.
+   * @param host The identity of this host, if other hosts may share the directory.
    */
   constructor(dataDir: string, socketPath: string, host: LockHost | undefined) {
     this.#host = host;
@@ -49,7 +59,10 @@ export class LockFolder {
       this.#descriptor === undefined ? this.#folder : `/proc/self/fd/${this.#descriptor}`;
   }
 
-  /** @returns undefined on Windows when the pipe is taken: there the system itself lets one process have it only. */
+  /**
+   * Binds a new lock. Returns undefined on Windows if the pipe is taken, because named pipes are
+   * exclusive by themselves.
+   */
   async bind(): Promise<BoundLock | undefined> {
     const name =
       process.platform === 'win32'
@@ -76,14 +89,16 @@ export class LockFolder {
     if (process.platform !== 'win32') this.#remove(name);
   }
 
-  /** The socket first: without the other file it would count as one of this machine. */
+  /**
+   * Deletes the socket before its host file, because a socket without that file counts as local.
+   */
   #remove(name: string): void {
     const path = this.#pathTo(name);
     rmSync(path, { force: true });
     if (this.#host !== undefined) forgetHost(path);
   }
 
-  /** Names of the other locks whose process lives. Removes those of dead ones. */
+  /** Returns the names of the other live locks and deletes the stale ones. */
   async othersAlive(own: BoundLock): Promise<string[]> {
     if (process.platform === 'win32') return [];
     const others = readdirSync(this.#reach).filter(
@@ -107,7 +122,7 @@ export class LockFolder {
     return process.platform === 'win32' || existsSync(this.#pathTo(name));
   }
 
-  /** Full path, whatever its length. */
+  /** Returns the full path of a lock, even if it is too long for a socket address. */
   pathOf({ name }: BoundLock): string {
     return process.platform === 'win32' ? this.#pathTo(name) : join(this.#folder, name);
   }
@@ -116,7 +131,10 @@ export class LockFolder {
     if (this.#descriptor !== undefined) closeSync(this.#descriptor);
   }
 
-  /** A stopped process counts as alive, and so does one that may not be asked. */
+  /**
+   * Probes a lock. A suspended process counts as alive, and so does a socket that we may not
+   * connect to.
+   */
   static probe(path: string): Promise<'alive' | 'dead' | 'gone'> {
     return new Promise((resolve) => {
       const socket = connect(path);
@@ -142,7 +160,10 @@ export class LockFolder {
   }
 }
 
-/** The file may be gone already, taken for dead between bind and listen: `isThere` finds out. */
+/**
+ * Sets mode 0600. Another process may have deleted the file as stale between bind and listen;
+ * `isThere` detects that.
+ */
 function makePrivate(path: string): void {
   try {
     chmodSync(path, 0o600);

@@ -1,14 +1,15 @@
 /**
- * On which machine the process is that holds a lock. A data directory may lie in a home folder that several machines share
- * (NFS), and there the socket of a living process elsewhere answers as that of a dead one does here. So each lock has a file
- * beside it that names its machine.
+ * Records which host holds a lock. On a shared file system such as NFS, the socket of a live
+ * process on another host looks like a stale local socket. Each lock therefore has a companion file
+ * that identifies its host.
  *
- *     same boot of the system      the socket tells the truth (all containers of a machine, too)
- *     same machine, started anew   whoever held it is gone
- *     another machine              nobody can tell from here: it counts as alive, until a person removes the lock
+ *     same boot              the socket is reliable (also across containers on one host)
+ *     same host, rebooted    the holder is gone
+ *     another host           unknown: the lock counts as live until an operator deletes it
  *
- * A machine is known by its id and its name together: clones share the id. One that was renamed while it was down is another
- * one. On disks of its own a machine needs none of this, whatever became of it: a cloned disk is another disk.
+ * A host is identified by both its machine ID and its name, because clones share the ID. A host
+ * that was renamed while it was down counts as another host. Local disks need none of this, because
+ * a cloned disk is a separate disk.
  */
 import { randomUUID } from 'node:crypto';
 import { readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
@@ -16,13 +17,13 @@ import { hostname } from 'node:os';
 
 export interface LockHost {
   readonly name: string;
-  /** Of the installed system; '' = it has none. */
+  /** The machine ID, or '' if the system has none. */
   readonly machine: string;
-  /** Of this start of the system. */
+  /** The kernel's boot ID. */
   readonly boot: string;
 }
 
-/** Kinds of file systems that several machines may use at a time (`statfs`, f_type). */
+/** The types (`f_type` of `statfs`) of file systems that several hosts can mount at once. */
 const sharedKinds: ReadonlySet<number> = new Set([
   0x6969, // NFS
   0xff534d42, // CIFS
@@ -48,12 +49,17 @@ export function thisHost(): LockHost {
   return {
     name: hostname(),
     machine: firstLine('/etc/machine-id'),
-    // Without one, each process stands for itself: better a lock too many.
+    // Without a boot ID each process gets its own, which errs on the side of treating a lock as
+    // held.
     boot: firstLine('/proc/sys/kernel/random/boot_id') || randomUUID(),
   };
 }
 
-/** @param lock path of the socket, which is not there yet: others must not see it without its machine. */
+/**
+ * Writes the host file of a lock.
+ * @param lock The path of the socket. It must not exist yet, so that it is never visible without
+ * its host file.
+ */
 export function tellHost(lock: string, host: LockHost): void {
   writeFileSync(fileOf(lock), JSON.stringify(host), { mode: 0o600 });
 }
@@ -62,14 +68,17 @@ export function forgetHost(lock: string): void {
   rmSync(fileOf(lock), { force: true });
 }
 
-/** @returns name of the other machine that holds the lock; '' = it is held here, or by nobody, as its socket says. */
+/**
+ * Returns the name of the other host that holds the lock, or '' if the lock is local and its socket
+ * is reliable.
+ */
 export function holderElsewhere(lock: string, own: LockHost): string {
   const holder = readHost(lock);
   if (holder === undefined || holder.boot === own.boot) return '';
   return holder.name === own.name && holder.machine === own.machine ? '' : holder.name;
 }
 
-/** Versions before this one did not say where they are. */
+/** Reads the host file of a lock. Older versions did not write one. */
 function readHost(lock: string): LockHost | undefined {
   try {
     const {

@@ -1,4 +1,7 @@
-/** Who could read or replace what lies in a folder. Not asked on Windows, which knows no owners of this kind. */
+/**
+ * Checks whether other users could read or replace the contents of a directory. Not used on
+ * Windows, which has no POSIX ownership.
+ */
 import { chmodSync, lstatSync, mkdirSync, realpathSync, statSync, type Stats } from 'node:fs';
 import { dirname } from 'node:path';
 import { shellFile } from '../../core/lib/shell-word.ts';
@@ -7,8 +10,8 @@ const STICKY = 0o1000;
 const OTHERS_WRITE = 0o002;
 
 /**
- * Makes a folder in which nobody but this user can put anything, also below one that all share, such as /tmp.
- * @returns what is wrong with it, or ''.
+ * Creates a directory that only this user can write to, even under a shared parent such as /tmp.
+ * @returns A description of the problem, or '' on success.
  */
 export function makePrivateFolder(path: string): string {
   const own = process.geteuid?.();
@@ -25,7 +28,7 @@ export function makePrivateFolder(path: string): string {
   return '';
 }
 
-/** Sentences about a data directory that others can change, or that lies where others can replace it. */
+/** Returns warnings if other users can modify or replace the data directory. */
 export function openFolderWarnings(dataDir: string): string[] {
   const own = process.geteuid?.();
   if (own === undefined) return [];
@@ -51,8 +54,9 @@ export function openFolderWarnings(dataDir: string): string[] {
 }
 
 /**
- * Whether a socket belongs to whom the data directory belongs to, or to this user or root: another one's must not be
- * sent anything. @returns what is wrong with it, or ''; a socket that is not there is not wrong.
+ * Checks that a socket belongs to this user, to root or to the owner of the data directory. Nothing
+ * may be sent to any other socket.
+ * @returns A description of the problem, or '' if the socket is trusted or does not exist.
  */
 export function socketProblem(socketPath: string, dataDir: string): string {
   const own = process.geteuid?.();

@@ -1,4 +1,7 @@
-/** The Disk port on node:fs: one folder. No decisions here; what is written when is up to src/runtime/storage. */
+/**
+ * Implements the `Disk` port on one directory with node:fs. src/runtime/storage decides what to
+ * write and when.
+ */
 import fs from 'node:fs';
 import path from 'node:path';
 import { storeInSteps, type Disk, type DiskDone, type DiskRoom } from '../../ports/disk.ts';
@@ -8,10 +11,13 @@ import { FileHandles } from './file-handles.ts';
 export class FolderDisk implements Disk {
   readonly path: string;
   readonly #handles: FileHandles;
-  /** What is written by these is synced in the same step. Only Linux is known to mean what `sync` does by that. */
+  /**
+   * Handles opened with O_DSYNC, which write and sync in one call. Only on Linux is this known to
+   * be as durable as `sync`.
+   */
   readonly #synced: FileHandles | undefined;
 
-  /** @param folder is created (0700) if missing. */
+  /** @param folder Created with mode 0700 if missing. */
   constructor(folder: string) {
     this.path = path.resolve(folder);
     fs.mkdirSync(this.path, { recursive: true, mode: 0o700 });
@@ -39,7 +45,7 @@ export class FolderDisk implements Disk {
     this.#handles.use(name, false, done, (fd, end) => fs.ftruncate(fd, length, end));
   }
 
-  /** fdatasync: it also makes the length durable, and skips the times. */
+  /** Uses fdatasync, which makes the content and length durable but skips the timestamps. */
   sync(name: string, done: DiskDone): void {
     this.#handles.use(name, false, done, (fd, end) =>
       fs.fdatasync(fd, (error) => end(error ?? this.#deleted(name, fd))),
@@ -53,7 +59,10 @@ export class FolderDisk implements Disk {
     );
   }
 
-  /** Writes to a file that somebody has deleted succeed, but nothing of them survives the process. */
+  /**
+   * Returns an error if the open file was deleted. Writes to such a file succeed, but are lost when
+   * the process exits.
+   */
   #deleted(name: string, fd: number): Error | null {
     const file = this.#file(name);
     try {
@@ -95,7 +104,7 @@ export class FolderDisk implements Disk {
     );
   }
 
-  /** Closes the files. Operations that are still under way end first. */
+  /** Closes the files once their pending operations have finished. */
   close(): void {
     this.#handles.close();
     this.#synced?.close();
@@ -111,7 +120,7 @@ export class FolderDisk implements Disk {
   }
 }
 
-/** Windows opens no folders for syncing; its rename is journaled. */
+/** Windows cannot open directories for syncing, but journals its renames. */
 const canSyncFolders = process.platform !== 'win32';
 
 export function writeAll(

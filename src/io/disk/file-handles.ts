@@ -1,9 +1,9 @@
-/** Keeps the files that are in use open, the least recently used closed. */
+/** An LRU cache of open file descriptors. */
 import fs from 'node:fs';
 import path from 'node:path';
 import type { DiskDone } from '../../ports/disk.ts';
 
-/** The log's segment, a snapshot on its way, and a few more. */
+/** Enough for the current log segment, a snapshot in transfer and a few other files. */
 export const OPEN_FILES_MAX = 8;
 
 type End = (error: Error | null) => void;
@@ -11,7 +11,7 @@ type Use = (fd: number, end: End) => void;
 
 interface Handle {
   fd: number | undefined;
-  /** Uses under way or waiting for the file to be open. */
+  /** The number of operations that are running or waiting for the file to open. */
   users: number;
   forgotten: boolean;
   waiting: Array<(error: Error | null) => void>;
@@ -21,12 +21,12 @@ export class FileHandles {
   readonly #folder: string;
   readonly #access: number;
   readonly #noTrace: boolean;
-  /** Least recently used first. */
+  /** The open files, least recently used first. */
   readonly #handles = new Map<string, Handle>();
 
   /**
-   * @param mode `read`: they are not written to, and their time of last access stays where the system can do that.
-   * `synced`: what is written is durable when the write has ended.
+   * @param mode `read` opens files read-only and preserves their access time where possible.
+   * `synced` makes each write durable before it completes.
    */
   constructor(folder: string, mode: 'read' | 'write' | 'synced' = 'write') {
     const { O_RDONLY, O_RDWR, O_DSYNC } = fs.constants;
@@ -36,8 +36,8 @@ export class FileHandles {
   }
 
   /**
-   * Hands the file's descriptor to `use`; `done` is called when `use` has ended.
-   * @param create a missing file is created (0600); otherwise that is an error.
+   * Passes the file's descriptor to `use`, and calls `done` when `use` has finished.
+   * @param create Whether to create a missing file (mode 0600) instead of failing.
    */
   use(name: string, create: boolean, done: DiskDone, use: Use): void {
     const handle = this.#handles.get(name) ?? this.#open(name, create);
@@ -57,7 +57,7 @@ export class FileHandles {
     this.#evict();
   }
 
-  /** The name is about to mean another file, or none. */
+  /** Drops the cached handle. Call this when the file is about to be replaced or deleted. */
   forget(name: string): void {
     const handle = this.#handles.get(name);
     if (handle === undefined) return;
@@ -80,7 +80,7 @@ export class FileHandles {
       for (const waiting of handle.waiting.splice(0)) waiting(error);
       this.#release(handle);
     };
-    // Only their owner may read files without a trace of it.
+    // Only the owner of a file may use O_NOATIME.
     if (this.#noTrace)
       fs.open(file, flags | fs.constants.O_NOATIME, 0o600, (error, fd) =>
         error?.code === 'EPERM' ? fs.open(file, flags, 0o600, opened) : opened(error, fd),
@@ -100,7 +100,7 @@ export class FileHandles {
     if (!handle.forgotten || handle.users > 0 || handle.fd === undefined) return;
     const { fd } = handle;
     handle.fd = undefined;
-    // An error of close says nothing about synced bytes, and unsynced ones nobody was promised.
+    // A close error cannot affect synced data, and unsynced data carries no guarantee.
     fs.close(fd, () => undefined);
   }
 }

@@ -1,9 +1,9 @@
-/** Files with holes, as images of disks are: what was never written takes no room, and shall take none in a copy. */
+/** Writes and copies sparse files, such as disk images, without allocating their holes. */
 import type { Stats } from 'node:fs';
 import { constants, copyFile, open, type FileHandle } from 'node:fs/promises';
 import { writeAll } from './disk.ts';
 
-/** A hole is at least so long: shorter ones are not worth a write of their own. */
+/** The minimum length of a hole. Shorter runs of zeros are not worth a separate write. */
 const HOLE_BYTES = 64 * 1024;
 const READ_BYTES = 1024 * 1024;
 const BLOCK_BYTES = 512;
@@ -11,8 +11,8 @@ const BLOCK_BYTES = 512;
 const nothing = Buffer.alloc(HOLE_BYTES);
 
 /**
- * Parts of `bytes` that have to be written: the others are zeros, which a file has where nothing was written. The last byte
- * is always among them, so that the file reaches as far as its content, whoever else writes to it.
+ * Yields the ranges of `bytes` that must be written, skipping blocks of zeros. The last byte is
+ * always included, so that the file gets its full length regardless of other writers.
  */
 export function* writtenParts(
   bytes: Uint8Array,
@@ -30,7 +30,7 @@ export function* writtenParts(
     yield { from: from === -1 ? bytes.byteLength - 1 : from, to: bytes.byteLength };
 }
 
-/** Writes all of it, but for what is a hole. Throws file-system errors. */
+/** Writes `bytes` at `position`, skipping holes. Throws file system errors. */
 export async function writeParts(
   handle: FileHandle,
   bytes: Uint8Array,
@@ -45,7 +45,10 @@ export async function writeParts(
   }
 }
 
-/** Writes all that comes, from the beginning of a file. Throws file-system errors, and what the source throws. */
+/**
+ * Writes `source` from the start of the file, skipping holes. Throws file system errors and errors
+ * of `source`.
+ */
 export async function writeStream(
   handle: FileHandle,
   source: AsyncIterable<Uint8Array | string>,
@@ -71,7 +74,7 @@ export async function writeStream(
   await write();
 }
 
-/** As `writeParts`, with callbacks. */
+/** The callback version of `writeParts`. */
 export function writeWithHoles(
   fd: number,
   bytes: Uint8Array,
@@ -90,7 +93,10 @@ export function writeWithHoles(
   next();
 }
 
-/** Copies a file that is not written to meanwhile; a clone where the disk can do that. Throws file-system errors. */
+/**
+ * Copies a file and preserves its holes, using a reflink where possible. The source must not change
+ * meanwhile. Throws file system errors.
+ */
 export async function copyWithHoles(
   source: string,
   target: string,
@@ -101,7 +107,7 @@ export async function copyWithHoles(
   try {
     return await copyFile(source, target, constants.COPYFILE_FICLONE_FORCE);
   } catch {
-    // Most disks cannot.
+    // Most file systems do not support reflinks.
   }
   const from = await open(source, 'r');
   try {

@@ -1,8 +1,11 @@
-/** Removes folders that modules filled: package managers leave theirs read-only, and from such a folder nothing can be removed. */
+/**
+ * Deletes directories that modules created. Package managers leave read-only directories, which
+ * must be made writable first.
+ */
 import { chmod, readdir, rm } from 'node:fs/promises';
 import path from 'node:path';
 
-/** Throws file-system errors. */
+/** Throws file system errors. */
 export async function removeTree(folder: string): Promise<void> {
   try {
     await rm(folder, { recursive: true, force: true, maxRetries: 2 });

@@ -1,6 +1,9 @@
-/** Bounds of the HTTP API. */
+/** Limits of the HTTP API. */
 
-/** A request body that is neither a file nor a run. @limit http The names of 4096 blobs fit. */
+/**
+ * A request body, other than a file upload or a submission. @limit http This is enough for 4096
+ * CIDs.
+ */
 export const HTTP_BODY_BYTES_MAX = 1024 * 1024;
 /** Open connections to one node. When they are all in use, an unauthenticated one is closed to admit a new one. @limit http */
 export const HTTP_CONNECTIONS_MAX = 1024;
@@ -8,36 +11,50 @@ export const HTTP_CONNECTIONS_MAX = 1024;
 export const FIRST_REQUEST_MS_MAX = 10_000;
 /** The body of a login request, which unauthenticated clients may send. */
 export const LOGIN_BODY_BYTES_MAX = 8 * 1024;
-/** Event streams open at one node. @limit http */
+/** Open event streams on one node. @limit http */
 export const SSE_STREAMS_MAX = 256;
-/** Unsent bytes of one event stream: the whole of a run of 100,000 modules, which comes at once, fits. */
+/**
+ * The maximum unsent bytes of one event stream. This fits a run of 100,000 modules, which is sent
+ * as one event.
+ */
 export const SSE_BUFFER_BYTES_MAX = 64 * 1024 * 1024;
-/** Unsent bytes of all event streams of a node together. */
+/** The maximum unsent bytes of all event streams of a node together. */
 export const SSE_TOTAL_BYTES_MAX = 256 * 1024 * 1024;
-/** A comment line keeps proxies and readers sure that the stream lives. A reader that took nothing between two of them is cut off. */
+/**
+ * The interval between heartbeat comments, which keep proxies and clients from timing out. A client
+ * that reads nothing for a whole interval is disconnected.
+ */
 export const SSE_HEARTBEAT_MS = 15_000;
-/** Wait that readers are asked to keep before they reconnect. */
+/** The reconnection delay that is advertised to clients. */
 export const SSE_RETRY_MS = 500;
 /** Runs in one page of a list. @limit http */
 export const PAGE_LIMIT_MAX = 1000;
 export const PAGE_LIMIT_DEFAULT = 100;
-/** Modules named in one request to run them again. */
+/** The maximum number of modules that a rerun request may name. */
 export const RERUN_MODULES_MAX = 1000;
-/** Wrong places named in one answer. */
+/** The maximum number of validation problems in one response. */
 export const PROBLEMS_MAX = 20;
-/** Ports tried above a busy default one. */
+/** The number of ports to try if the default port is in use. */
 export const PORT_TRIES_MAX = 100;
-/** Longest that `:fetch` waits before it tells how far the blob has come. */
+/** The longest that `:fetch` waits before it responds with the progress. */
 export const FETCH_WAIT_MS = 10_000;
-/** Time to send a whole request; a file that is uploaded may take longer as long as it moves. */
+/**
+ * The time allowed for sending a request. A file upload may take longer as long as it makes
+ * progress.
+ */
 export const REQUEST_TIMEOUT_MS = 60_000;
-/** Open requests may end for this long when the server closes. */
+/** The time that open requests get to finish when the server closes. */
 export const CLOSE_GRACE_MS = 1000;
-/** Last lines of a log that one may ask for. @limit http */
+/** Lines that can be requested from the end of a log. @limit http */
 export const LOG_TAIL_LINES_MAX = 100_000;
-/** Lines with a hit that a search in a log names; the others are counted. */
+/**
+ * The maximum number of matching lines that a log search returns. Further matches are only counted.
+ */
 export const LOG_HITS_MAX = 10_000;
-/** Modules whose output one reader of a whole run follows at a time; the others wait for their turn. */
+/**
+ * The maximum number of module logs that one client of a run's log follows at once. Further modules
+ * are queued.
+ */
 export const RUN_LOG_READERS_MAX = 32;
-/** Text that is looked for in a log. */
+/** The maximum length of the text in a log search. */
 export const LOG_TEXT_LENGTH_MAX = 200;

@@ -1,7 +1,7 @@
 /**
- * The cluster key: whoever has it is a member. 32 random bytes, as one line of text in a file that all processes of one
- * user on one machine share, or in SKEIN_KEY. The key of libp2p's private network is derived from it. No message of
- * this file ever shows a key.
+ * Loads the cluster key. Any node with this key can join the cluster. It is 32 random bytes, stored
+ * as one line in SKEIN_KEY or in a file that all of a user's nodes on one host share. The key of
+ * libp2p's private network is derived from it. No message in this file ever contains a key.
  */
 import { hkdfSync, randomBytes } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
@@ -11,34 +11,42 @@ import { SkeinError } from '../../errors.ts';
 import { createSecretFile, secretFileWarnings } from './secret-file.ts';
 
 export const CLUSTER_KEY_BYTES = 32;
-/** base64url of 32 bytes, unpadded. */
+/** The length of 32 bytes in unpadded base64url. */
 const TEXT_LENGTH = 43;
 const FILE_BYTES_MAX = 4096;
 const PSK_INFO = 'skein private network v1';
 
 export interface ClusterKeyInit {
-  /** The key as text (SKEIN_KEY); '' or absent = read the file. */
+  /** The key as text (SKEIN_KEY). If it is empty or absent, the key file is read. */
   readonly key?: string;
-  /** '' or absent = `defaultKeyFile(env)`. Not read when `key` is given. */
+  /**
+   * The key file, which is ignored if `key` is set. Empty or absent means `defaultKeyFile(env)`.
+   */
   readonly keyFile?: string;
-  /** For XDG_CONFIG_HOME. @default process.env */
+  /**
+   * The environment, for XDG_CONFIG_HOME.
+   * @default process.env
+   */
   readonly env?: Readonly<Record<string, string | undefined>>;
 }
 
 export interface ClusterKey {
-  /** For SKEIN_KEY on another machine. Secret. */
+  /** The key in the format of SKEIN_KEY. Secret. */
   readonly text: string;
-  /** Content of a libp2p swarm key file (PSK v1) for `createLibp2pTransport`. Secret. */
+  /** The content of a libp2p swarm key file (PSK v1), for `createLibp2pTransport`. Secret. */
   readonly psk: Uint8Array;
-  /** `created`: this call made the file. */
+  /** `created` means that this call created the file. */
   readonly source: 'environment' | 'file' | 'created';
-  /** The key file, '' when the key came from the environment. */
+  /** The key file, or '' if the key came from the environment. */
   readonly path: string;
-  /** Sentences for the user, such as wrong file permissions. */
+  /** Warnings for the user, for example about file permissions. */
   readonly warnings: readonly string[];
 }
 
-/** `$XDG_CONFIG_HOME/skein/cluster.key`, by default under `~/.config` (`%APPDATA%` on Windows). */
+/**
+ * Returns `$XDG_CONFIG_HOME/skein/cluster.key`, by default under `~/.config` (`%APPDATA%` on
+ * Windows).
+ */
 export function defaultKeyFile(
   env: Readonly<Record<string, string | undefined>> = process.env,
 ): string {
@@ -51,9 +59,9 @@ export function defaultKeyFile(
 }
 
 /**
- * The key from SKEIN_KEY, else from the file, else a new one: the first start makes the file, atomically, so that two
- * nodes started together agree on one key.
- * @throws SkeinError OPTION_INVALID when a key is malformed or the file cannot be read or made.
+ * Returns the key from SKEIN_KEY or the key file, or generates one. The file is created atomically,
+ * so two nodes that start together get the same key.
+ * @throws SkeinError OPTION_INVALID if the key is malformed or the file cannot be read or created.
  */
 export function loadClusterKey(init: ClusterKeyInit = {}): ClusterKey {
   if (init.key !== undefined && init.key.trim() !== '') {
@@ -87,7 +95,10 @@ export function loadClusterKey(init: ClusterKeyInit = {}): ClusterKey {
   };
 }
 
-/** @param origin what to blame: a variable or a file. @throws SkeinError OPTION_INVALID without showing the key. */
+/**
+ * @param origin The environment variable or file to name in errors.
+ * @throws SkeinError OPTION_INVALID, which never contains the key.
+ */
 export function parseKey(text: string, origin: string): Uint8Array {
   const trimmed = text.trim();
   const problem = keyProblem(trimmed);
@@ -113,7 +124,8 @@ function keyProblem(text: string): string | undefined {
   if (odd !== null) return `character ${odd.index + 1} is not a letter, digit, "-" or "_"`;
   if (text.length !== TEXT_LENGTH)
     return `it has ${text.length} characters instead of ${TEXT_LENGTH}`;
-  // 43 characters hold 258 bits: the last two must be zero, so some wrong last characters are noticed.
+  // 43 characters hold 258 bits, and the last two must be zero. This detects some errors in the
+  // last character.
   if (Buffer.from(text, 'base64url').toString('base64url') !== text)
     return 'its last character is wrong';
   return undefined;
@@ -138,7 +150,7 @@ function readKeyFile(path: string): Uint8Array | undefined {
   }
 }
 
-/** @returns false when another process was first. */
+/** @returns False if another process created the file first. */
 function createKeyFile(path: string): boolean {
   try {
     return createSecretFile(path, formatKey(randomBytes(CLUSTER_KEY_BYTES)));

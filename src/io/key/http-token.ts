@@ -1,7 +1,8 @@
 /**
- * The token of HTTP over TCP: from SKEIN_HTTP_TOKEN, else from a file that the first start makes. It lies beside the
- * cluster key, so that all nodes and the command line of one user share it; where there is no key file, or nothing can
- * be written beside it, in the data directory. No message of this file ever shows a token.
+ * Loads the token for HTTP over TCP, from SKEIN_HTTP_TOKEN or from a file that the first start
+ * creates. The file is beside the cluster key, so that all of a user's nodes and the CLI share it.
+ * If there is no key file or its directory is not writable, the data directory is used. No message
+ * in this file ever contains a token.
  */
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -14,27 +15,29 @@ const TOKEN_BYTES = 32;
 export const HTTP_TOKEN_FILE = 'http.token';
 
 export interface HttpTokenInit {
-  /** From SKEIN_HTTP_TOKEN; '' = there is none. */
+  /** The value of SKEIN_HTTP_TOKEN, or '' if unset. */
   readonly token: string;
-  /** From `--http-token-file`; '' = the usual place. */
+  /** The value of `--http-token-file`, or '' for the default location. */
   readonly tokenFile: string;
-  /** File of the cluster key; '' = the key came from the environment. */
+  /** The cluster key file, or '' if the key came from the environment. */
   readonly keyFile: string;
   readonly dataDir: string;
 }
 
 export interface HttpToken {
-  /** Secret. */
+  /** The token. Secret. */
   readonly text: string;
-  /** `created`: this call made the file. */
+  /** `created` means that this call created the file. */
   readonly source: 'environment' | 'file' | 'created';
-  /** Its file, absolute; '' when it came from the environment. */
+  /** The absolute path of the token file, or '' if the token came from the environment. */
   readonly path: string;
-  /** Sentences for the user, such as wrong file permissions. */
+  /** Warnings for the user, for example about file permissions. */
   readonly warnings: readonly string[];
 }
 
-/** @throws SkeinError OPTION_INVALID when the file holds no token, or can be neither read nor made. */
+/**
+ * @throws SkeinError OPTION_INVALID if the file holds no valid token or cannot be read or created.
+ */
 export function loadHttpToken(init: HttpTokenInit): HttpToken {
   if (init.token !== '') return { text: init.token, source: 'environment', path: '', warnings: [] };
   const inDataDir = join(init.dataDir, HTTP_TOKEN_FILE);
@@ -43,7 +46,7 @@ export function loadHttpToken(init: HttpTokenInit): HttpToken {
   try {
     return fromFile(join(dirname(init.keyFile), HTTP_TOKEN_FILE));
   } catch (error) {
-    // Keys are often mounted read-only, or belong to somebody else.
+    // The key's directory is often mounted read-only or owned by another user.
     if (error instanceof SkeinError && error.data['closed'] === true) return fromFile(inDataDir);
     throw error;
   }
@@ -58,7 +61,10 @@ function fromFile(path: string): HttpToken {
   return { text, source: created ? 'created' : 'file', path, warnings };
 }
 
-/** @returns undefined when there is no such file. @throws SkeinError OPTION_INVALID */
+/**
+ * @returns Undefined if the file does not exist.
+ * @throws SkeinError OPTION_INVALID
+ */
 export function readHttpToken(path: string): string | undefined {
   let text: string;
   try {
@@ -79,7 +85,7 @@ function create(path: string): boolean {
   }
 }
 
-/** @param closed the place itself is not open to this user, whatever the file may hold. */
+/** @param closed Whether the location is inaccessible, as opposed to the content being invalid. */
 function unusable(path: string, why: string, closed = false): SkeinError {
   return new SkeinError('OPTION_INVALID', `the HTTP token file ${path} cannot be used: ${why}`, {
     option: 'http-token-file',

@@ -1,4 +1,4 @@
-/** The node's own key, Ed25519, in its data directory: the peer id that others know it by. */
+/** Loads the node's Ed25519 key from its data directory. The node ID is derived from this key. */
 import {
   chmodSync,
   closeSync,
@@ -25,8 +25,10 @@ export interface NodeKey {
 }
 
 /**
- * Reads `node.key`, or makes it at the first start. The caller holds the lock of the directory, so there is no second
- * writer. @throws SkeinError OPTION_INVALID when the file is no key: it is never replaced, since that would be another node.
+ * Reads `node.key`, or creates it on the first start. The caller holds the directory's lock, so
+ * there is no other writer.
+ * @throws SkeinError OPTION_INVALID if the file is not a key. It is never replaced, because that
+ * would change the node's identity.
  */
 export async function loadNodeKey(dataDir: string): Promise<NodeKey> {
   const path = join(dataDir, NODE_KEY_FILE);
@@ -35,7 +37,7 @@ export async function loadNodeKey(dataDir: string): Promise<NodeKey> {
   return { privateKey, nodeId: nodeId(peerIdFromPrivateKey(privateKey).toString()) };
 }
 
-/** @param address where the other process with this key runs. */
+/** @param address The address of the other process with this key. */
 export function clonedError(dataDir: string, address: string): SkeinError {
   return new SkeinError(
     'NODE_CLONED',

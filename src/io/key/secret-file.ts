@@ -1,4 +1,4 @@
-/** Files with one line that only their owner may read: keys and tokens. */
+/** Creates and checks one-line files that only their owner may read, such as keys and tokens. */
 import { randomBytes } from 'node:crypto';
 import {
   closeSync,
@@ -14,9 +14,9 @@ import { dirname } from 'node:path';
 import { shellFile } from '../../core/lib/shell-word.ts';
 
 /**
- * Writes a whole file beside the final name, then links it there: `link` fails when the name exists, so of any number
- * of processes exactly one wins and nobody ever reads half a line. Throws file-system errors.
- * @returns false when another process was first.
+ * Writes a temporary file and hard-links it to `path`. `link` fails if the name exists, so exactly
+ * one process wins and readers never see a partial line. Throws file system errors.
+ * @returns False if another process created the file first.
  */
 export function createSecretFile(path: string, text: string): boolean {
   const temporary = `${path}.${process.pid}.${randomBytes(4).toString('hex')}`;
@@ -43,7 +43,10 @@ function writeSynced(path: string, content: string): void {
   }
 }
 
-/** Sentences for the user when others can read the file, or put another one in its place. @param what it holds. */
+/**
+ * Returns warnings if other users can read or replace the file.
+ * @param what The name of the secret, for the messages.
+ */
 export function secretFileWarnings(path: string, what: string): string[] {
   if (process.platform === 'win32') return [];
   const { mode, uid } = statSync(path);

@@ -1,9 +1,9 @@
-/** Which addresses to dial and which to show: plain functions on multiaddrs as text. */
+/** Pure functions on multiaddr strings that choose which addresses to dial and to display. */
 import { isIP } from 'node:net';
 import { multiaddr } from '@multiformats/multiaddr';
 import { ADDRESSES_PER_PEER_MAX } from './limits.ts';
 
-/** IP addresses on which a node is heard. */
+/** The IP addresses and port on which a node listens. */
 export interface Listening {
   readonly hosts: readonly string[];
   readonly port: number;
@@ -14,13 +14,15 @@ export interface HostPort {
   readonly port: number;
 }
 
-/** Host and tcp port of a multiaddr, or undefined when it has none (or is none at all). */
+/** Returns the host and TCP port of a multiaddr, or undefined if it has none or is malformed. */
 export function hostPort(address: string): HostPort | undefined {
   const place = placeOf(address);
   return place === undefined ? undefined : { host: place.host, port: place.port };
 }
 
-/** The same for a socket: an address of one link (fe80::…) is followed by the network card that leads there. */
+/**
+ * Like `hostPort`, but in the form for a socket: a link-local address (fe80::…) includes its zone.
+ */
 export function socketPlace(address: string): HostPort | undefined {
   const place = placeOf(address);
   if (place === undefined) return undefined;
@@ -29,7 +31,7 @@ export function socketPlace(address: string): HostPort | undefined {
 }
 
 interface Place extends HostPort {
-  /** Network card of this machine, '' = not said. */
+  /** The IPv6 zone (a local network interface), or '' if there is none. */
   readonly zone: string;
 }
 
@@ -46,7 +48,7 @@ function placeOf(address: string): Place | undefined {
   }
 }
 
-/** The peer id that a multiaddr ends with, or ''. */
+/** Returns the peer ID at the end of a multiaddr, or ''. */
 export function peerOf(address: string): string {
   return (
     multiaddr(address)
@@ -55,13 +57,15 @@ export function peerOf(address: string): string {
   );
 }
 
-/** `/ip4/…/tcp/…` without the peer id; undefined for what this node cannot dial. */
+/**
+ * Returns `/ip4/…/tcp/…` without the peer ID, or undefined if this node cannot dial the address.
+ */
 export function bareAddress(address: string): string | undefined {
   const place = socketPlace(address);
   return place === undefined ? undefined : addressAt(place);
 }
 
-/** @param place as a socket takes it: fe80::1%eth0 with its network card. */
+/** Returns the multiaddr for a host and port. The host may include a zone, as in fe80::1%eth0. */
 export function addressAt({ host, port }: HostPort): string {
   const [bare = '', zone = ''] = host.split('%');
   const family = isIP(bare);
@@ -73,18 +77,22 @@ export function isLinkLocalIp6(address: string): boolean {
   return /^fe[89ab]/i.test(hostOf(address));
 }
 
-/** @param address without a zone. @param zone '' = none. */
+/**
+ * @param address A multiaddr without a zone.
+ * @param zone The zone to add, or '' for none.
+ */
 export function withZone(address: string, zone: string): string {
   return zone === '' ? address : `/ip6zone/${zone}${address}`;
 }
 
-/** As others can use it: names of network cards are this machine's own. */
+/** Removes the zone, because interface names are meaningless on other hosts. */
 export function withoutZone(address: string): string {
   return address.replace(/^\/ip6zone\/[^/]+/, '');
 }
 
 /**
- * Addresses of one link as they can be dialled: by the card that is known to lead there, else by each of `zones` in turn.
+ * Makes link-local addresses dialable. If the zone of a host is already known it is used; otherwise
+ * the address is repeated for each of `zones`.
  */
 export function inZones(addresses: readonly string[], zones: readonly string[]): string[] {
   const known = new Set(
@@ -96,7 +104,7 @@ export function inZones(addresses: readonly string[], zones: readonly string[]):
   });
 }
 
-/** Those of these addresses of this machine that are known on one link only, if the node listens on them. */
+/** Returns the multiaddrs of the link-local addresses in `own` on which the node listens. */
 export function linkLocalAddresses(own: readonly string[], { hosts, port }: Listening): string[] {
   return own.filter(isLinkLocal).flatMap((host) => {
     const [kind, all] = isIP(host) === 4 ? ['ip4', '0.0.0.0'] : ['ip6', '::'];
@@ -104,7 +112,10 @@ export function linkLocalAddresses(own: readonly string[], { hosts, port }: List
   });
 }
 
-/** New addresses first, then the known ones; no doubles, bounded. Addresses without host and port are left out. */
+/**
+ * Merges address lists, new addresses first, without duplicates and up to the limit. Addresses
+ * without a host and port are dropped.
+ */
 export function mergedAddresses(known: readonly string[], seen: readonly string[]): string[] {
   const merged = new Set<string>();
   for (const address of [...seen, ...known]) {
@@ -115,9 +126,9 @@ export function mergedAddresses(known: readonly string[], seen: readonly string[
 }
 
 /**
- * What is worth dialling of a peer's addresses, best first. A peer on another machine tells its loopback addresses too;
- * dialling those would reach this machine, so they count only when the peer shares an address with us or has no others.
- * `preferredHost`, where the peer was last reached, goes first.
+ * Returns the addresses of a peer that are worth dialling, best first. Remote peers also advertise
+ * loopback addresses, which would reach this host, so those are used only if the peer shares an
+ * address with us or has no others. `preferredHost`, where the peer was last reached, comes first.
  */
 export function dialOrder(
   addresses: readonly string[],
@@ -138,7 +149,9 @@ export function dialOrder(
   return candidates.toSorted((a, b) => rank(a) - rank(b));
 }
 
-/** Addresses for people on other machines, `host:port`: IPv4 of a network first, loopback last. */
+/**
+ * Returns the `host:port` addresses for join commands, with routable IPv4 first and loopback last.
+ */
 export function joinAddresses(addresses: readonly string[]): string[] {
   const rank = (host: string): number =>
     isLoopback(host) ? 4 : isLinkLocal(host) ? 3 : isIP(host) === 4 ? 0 : isIP(host) === 6 ? 2 : 1;

@@ -1,4 +1,4 @@
-/** One attempt to connect to one address, and what to tell people when it fails in a way that they can mend. */
+/** Dials addresses, and logs a warning for failures that an operator can fix. */
 import type { Connection, Libp2p } from '@libp2p/interface';
 import { multiaddr } from '@multiformats/multiaddr';
 import { DIAL_TIMEOUT_MS } from './limits.ts';
@@ -9,14 +9,14 @@ export type DialResult = { readonly connection: Connection } | { readonly failur
 
 export interface DialOptions {
   readonly timeoutMs?: number;
-  /** Open a new connection even if one is there. */
+  /** Open a new connection even if one already exists. */
   readonly force?: boolean;
 }
 
 export class Connector {
   readonly #node: Pick<Libp2p, 'dial'>;
   readonly #notes: Notes;
-  /** Addresses whose last handshake began and came to no end. */
+  /** The addresses whose last handshake timed out. */
   readonly #stuck = new Set<string>();
 
   constructor(node: Pick<Libp2p, 'dial'>, notes: Notes) {
@@ -24,7 +24,10 @@ export class Connector {
     this.#notes = notes;
   }
 
-  /** @param address without peer id. @param peer '' = whoever answers there. */
+  /**
+   * @param address A multiaddr without a peer ID.
+   * @param peer The expected peer, or '' to accept any.
+   */
   async dial(address: string, peer: string, options: DialOptions = {}): Promise<DialResult> {
     let encrypting = false;
     const abort = new AbortController();
@@ -57,7 +60,10 @@ export class Connector {
     }
   }
 
-  /** One after the other, until one works. @returns the failure that says most: a refusal before silence. */
+  /**
+   * Dials the addresses in order until one succeeds. Otherwise it returns the most informative
+   * failure, preferring a refusal to a timeout.
+   */
   async dialAny(
     addresses: readonly string[],
     peer: string,
@@ -76,7 +82,8 @@ export class Connector {
     const stuckBefore = this.#stuck.has(address);
     if (failure === 'stuck') this.#stuck.add(address);
     else this.#stuck.delete(address);
-    // Garbage under another key reads as a long message two times in five: then nothing comes until the time is up.
+    // With the wrong key, about 40 % of handshakes decrypt to a long length prefix and time out
+    // instead of failing.
     if (failure === 'key' || (failure === 'stuck' && stuckBefore)) {
       const why =
         failure === 'key'

@@ -1,4 +1,4 @@
-/** Keeps trying to reach the peers it knows, with backoff, until they are up; and again when they are lost. */
+/** Dials known peers with backoff until they connect, and again whenever they disconnect. */
 import type { NodeId } from '../../core/lib/ids.ts';
 import type { Clock, Timer } from '../../ports/clock.ts';
 import { mergedAddresses } from './addresses.ts';
@@ -10,18 +10,24 @@ export interface DialerInit {
   readonly self: NodeId;
   readonly clock: Clock;
   readonly isConnected: (peer: NodeId) => boolean;
-  /** @returns undefined when a connection was opened. */
+  /** @returns Undefined if a connection was opened. */
   readonly dial: (peer: NodeId, addresses: readonly string[]) => Promise<DialFailure | undefined>;
 }
 
-/** `learned`: by `learn`, until `forget`. `seen`: it connected to us or answered mDNS; dropped after long silence. */
+/**
+ * A peer to dial. A `learned` peer is kept until `forget`. A `seen` peer connected to us or was
+ * found by mDNS, and is dropped after a long silence.
+ */
 interface Target {
   readonly peer: NodeId;
   kind: 'learned' | 'seen';
   addresses: string[];
-  /** The addresses as they were last told. Every answer of a leader repeats its own, and parsing them again changes nothing. */
+  /**
+   * The addresses as last reported. The leader repeats its addresses in every response, so
+   * unchanged ones are not parsed again.
+   */
   told: readonly string[];
-  /** Where it was last connected: the best guess for where it comes back. */
+  /** The host of the last connection, which is where the peer most likely returns. */
   lastHost: string;
   failures: number;
   failingSinceMs: number;
@@ -47,7 +53,7 @@ export class Dialer {
     return this.#targets.get(peer)?.lastHost ?? '';
   }
 
-  /** Who is known at this address (`/ip4/…/tcp/…`), among those that `test` accepts. */
+  /** Returns a peer that has this address (`/ip4/…/tcp/…`) and passes `test`. */
   knownAt(address: string, test: (peer: NodeId) => boolean): NodeId | undefined {
     for (const target of this.#targets.values())
       if (target.addresses.includes(address) && test(target.peer)) return target.peer;
@@ -76,7 +82,10 @@ export class Dialer {
     this.#targets.delete(peer);
   }
 
-  /** @param host where the present connection leads to. */
+  /**
+   * Records that a peer has connected.
+   * @param host The remote host of the connection.
+   */
   up(peer: NodeId, host: string): void {
     const target = this.#targets.get(peer) ?? this.#add(peer, 'seen');
     if (target === undefined) return;
@@ -87,7 +96,7 @@ export class Dialer {
     target.lastHost = host;
   }
 
-  /** The last connection closed. */
+  /** Records that the last connection to a peer has closed. */
   gone(peer: NodeId, wasUp: boolean): void {
     const target = this.#targets.get(peer);
     if (target === undefined) return;
@@ -97,7 +106,7 @@ export class Dialer {
       this.#schedule(target, backoffMs(target.failures, Math.random()) + this.#courtesyMs(peer));
   }
 
-  /** Its hello does not fit: try again, but not soon. */
+  /** Records that a peer is incompatible, and retries only after a long delay. */
   refused(peer: NodeId): void {
     const target = this.#targets.get(peer);
     if (target === undefined) return;
@@ -157,7 +166,8 @@ export class Dialer {
       this.#init.isConnected(target.peer)
     )
       return;
-    // A dial that worked and is gone again (refused by us or by them) counts as failed too.
+    // A dial that succeeded but whose connection was then refused by either side also counts as a
+    // failure.
     if (failure === 'stopped') return;
     this.#failed(target);
     if (target.kind === 'seen' && this.#init.clock.now() - target.failingSinceMs > SEEN_FORGET_MS)

@@ -1,4 +1,4 @@
-/** Beacons over gossipsub: a hint to everybody, never a promise. */
+/** Publishes and receives status beacons over gossipsub. Delivery is best effort. */
 import {
   gossipsub,
   type GossipSub,
@@ -11,7 +11,7 @@ import { BEACON_BYTES_MAX } from '../../protocol/limits.ts';
 import type { Notes } from './notes.ts';
 import { GOSSIP_FLOOD_PEERS_MAX, WIRE_VERSION } from './limits.ts';
 
-/** Beacons forwarded in one RPC, and gossipsub's own bookkeeping about them. */
+/** The size limit of one RPC, in beacons, including gossipsub's control data. */
 const RPC_BEACONS_MAX = 64;
 
 export function beaconTopic(clusterName: string): string {
@@ -22,19 +22,20 @@ export function gossipService(clusterName: string): (components: GossipSubCompon
   return gossipsub({
     allowedTopics: [beaconTopic(clusterName)],
     allowPublishToZeroTopicPeers: true,
-    // Decided for each beacon by `publish`.
+    // `publish` decides this for each beacon.
     floodPublish: false,
     globalSignaturePolicy: 'StrictSign',
     doPX: false,
     emitSelf: false,
     maxInboundDataLength: BEACON_BYTES_MAX * RPC_BEACONS_MAX,
     maxOutboundBufferSize: BEACON_BYTES_MAX * RPC_BEACONS_MAX,
-    // A hundred nodes on one machine share an address and are not an attack: whoever has the cluster key is trusted.
+    // Do not penalise many nodes on one IP address, because every node with the cluster key is
+    // trusted.
     scoreParams: { IPColocationFactorWeight: 0 },
   });
 }
 
-/** The third argument is there but not in the published interface. */
+/** gossipsub accepts a third argument that its published types omit. */
 interface PublishWithOptions {
   publish(
     topic: string,
@@ -84,8 +85,8 @@ export class Gossip {
       );
       return;
     }
-    // A new node must be known to a small cluster at once, before meshes have formed; in a large one, flooding would make
-    // each of N nodes send N beacons a round.
+    // Flood in a small cluster, so that a new node is known before the mesh has formed. In a large
+    // cluster, flooding would make each of N nodes send N beacons per round.
     const floodPublish = this.#service.getSubscribers(this.#topic).length <= GOSSIP_FLOOD_PEERS_MAX;
     (this.#service as PublishWithOptions)
       .publish(this.#topic, bytes, { floodPublish })

@@ -1,29 +1,41 @@
-/** Every bound of the transport. */
+/** Limits and timeouts of the transport. */
 import type { Channel } from '../../ports/transport.ts';
 import { MESSAGE_BYTES_MAX } from '../../protocol/limits.ts';
 
-/** Spoken by this version; it stands in the protocol names and in every hello. */
+/** The wire protocol version, which appears in the protocol names and in every hello. */
 export const WIRE_VERSION = 6;
 
-/** Prefix of a frame and of each message in it: unsigned 32 bit, big endian. */
+/**
+ * The length prefix of a frame and of each message in it: an unsigned 32-bit big-endian integer.
+ */
 export const LENGTH_BYTES = 4;
-/** Payload of one frame: at least one message of maximal size fits. */
+/** The maximum payload of a frame, which fits one message of maximum size. */
 export const FRAME_BYTES_MAX = MESSAGE_BYTES_MAX + LENGTH_BYTES;
-/** A frame is closed once it holds this much; a bigger single message makes a frame of its own. */
+/** Messages are batched into a frame up to this size. A larger message gets its own frame. */
 export const FRAME_BATCH_BYTES = 64 * 1024;
 /**
- * Given to a stream at once. libp2p lets every stream of a connection add one such piece each time the socket drained
- * 64 KiB, so with two streams busy nothing piles up before the socket, and a heartbeat waits for no more than a few.
+ * The size of one write to a stream. libp2p lets each stream write once whenever the socket has
+ * drained 64 KiB. With this size, two busy streams build no backlog, so a heartbeat waits for only
+ * a few writes.
  */
 export const WRITE_BYTES = 32 * 1024;
-/** Largest frame that takes the short path (fast-path.ts): far below what makes a socket ask its writer to wait. */
+/**
+ * The largest frame that takes the fast path (fast-path.ts). It is far below the socket's
+ * backpressure threshold.
+ */
 export const SHORT_PATH_BYTES_MAX = 4 * 1024;
-/** A frame of empty messages must not become millions of callbacks. */
+/**
+ * The maximum number of messages in a frame, so that a frame of empty messages cannot cause
+ * millions of callbacks.
+ */
 export const FRAME_MESSAGES_MAX = 65_536;
-/** The first frame of a stream. */
+/** The maximum size of a hello, the first frame of a stream. */
 export const HELLO_BYTES_MAX = 2048;
 
-/** Waiting for one peer on one channel. At least one message of maximal size fits into each. */
+/**
+ * The size of the send queue for one peer, per channel. Each fits at least one message of maximum
+ * size.
+ */
 export const QUEUE_BYTES_MAX: Readonly<Record<Channel, number>> = {
   raft: 16 * 1024 * 1024,
   work: 16 * 1024 * 1024,
@@ -33,85 +45,112 @@ export const QUEUE_BYTES_MAX: Readonly<Record<Channel, number>> = {
 export const QUEUE_MESSAGES_MAX = 65_536;
 
 /**
- * Window that a receiver grants a sender: what may be under way on one stream, and what stands before a heartbeat. With it a
- * stream gives up to 25 MB/s over a way of 20 ms there and back, and what the machines can do over one of 5 ms.
+ * The receive window of a stream. It bounds the data in flight, and so the data that can delay a
+ * heartbeat. It allows 25 MB/s at a round-trip time of 20 ms, and does not limit throughput at 5
+ * ms.
  */
 export const STREAM_WINDOW_BYTES = 512 * 1024;
-/** Streams that one peer may hold open per channel and connection: one in use, others on their way out. */
+/**
+ * The maximum number of open streams per channel and connection: one in use, and others that are
+ * closing.
+ */
 export const STREAMS_PER_CHANNEL_MAX = 4;
 
-/** With INBOUND_PENDING_MAX bounded by the memory of the private network's cipher (protector.ts). */
+/**
+ * This limit plus INBOUND_PENDING_MAX must fit the memory of the private network's cipher
+ * (protector.ts).
+ */
 export const CONNECTIONS_MAX = 4000;
-/** Bytes that the private network's cipher is given at once. */
+/** The maximum number of bytes passed to the private network's cipher in one call. */
 export const CIPHER_CHUNK_BYTES = 64 * 1024;
-/** Per second from one host: a hundred nodes on one machine come up together. */
+/** The limit per remote host. It allows a hundred nodes on one host to start together. */
 export const INBOUND_CONNECTIONS_PER_SECOND_MAX = 1000;
 export const INBOUND_PENDING_MAX = 512;
 export const DIALS_PARALLEL_MAX = 64;
 export const KNOWN_PEERS_MAX = 16_384;
 export const ADDRESSES_PER_PEER_MAX = 16;
-/** Addresses behind one DNS name. */
+/** The maximum number of addresses used for one DNS name. */
 export const RESOLVED_MAX = 32;
-/** Ports tried after the default one. */
+/** The number of further ports to try if the default port is in use. */
 export const PORT_TRIES_MAX = 100;
 
-/** One attempt to connect, handshake included. */
+/** The timeout of one connection attempt, including the handshake. */
 export const DIAL_TIMEOUT_MS = 3000;
-/** A connection whose hello has not come by then is closed. */
+/** A connection is closed if no hello arrives within this time. */
 export const HELLO_TIMEOUT_MS = 5000;
-/** Longest that a refused connection stays open so that the other side hears our hello too and can say why. */
+/**
+ * The longest that a refused connection stays open, so that the peer receives our hello and can log
+ * the reason.
+ */
 export const REFUSAL_LINGER_MS = 1000;
-/** By then libp2p knows what a new peer speaks. */
+/** The time to wait for libp2p to identify the protocols of a new peer. */
 export const IDENTIFIED_MS = REFUSAL_LINGER_MS / 2;
 export const REDIAL_BACKOFF_MS = 250;
 export const REDIAL_BACKOFF_MS_MAX = 10_000;
-/** After a refusal (version, cluster name): trying again soon changes nothing. */
+/** The delay after a version or cluster name mismatch, which a quick retry would not fix. */
 export const REFUSED_BACKOFF_MS = 60_000;
-/** The side with the higher id leaves the first attempt to the other one, so that two do not dial each other at once. */
+/**
+ * The peer with the higher ID delays dialling by this long, so that two peers do not dial each
+ * other at once.
+ */
 export const DIAL_COURTESY_MS = 100;
-/** Peers that were only seen (mDNS, inbound), never learned, are dropped after failing for so long. */
+/**
+ * A peer that was only seen (by mDNS or an inbound connection) is forgotten after dials have failed
+ * for this long.
+ */
 export const SEEN_FORGET_MS = 10 * 60_000;
-/** Processes of one peer whose return shows that two of them have one key. */
+/**
+ * The number of replaced boot IDs remembered per peer. If one reappears, two processes share a node
+ * key.
+ */
 export const BOOTS_REMEMBERED_MAX = 8;
-/** Round trip that confirms a live connection. */
+/** The timeout of the ping that confirms that a connection is alive. */
 export const CONFIRM_TIMEOUT_MS = 200;
-/** Whole of `redial`, confirmation not counted. */
+/** The total timeout of `redial`, excluding the confirming ping. */
 export const REDIAL_TIMEOUT_MS = 500;
-/** To take a connection, which the system of a peer does for a process that is busy. */
+/**
+ * The timeout of a bare TCP connect, which the peer's kernel accepts even if the process is busy.
+ */
 export const LISTENS_TIMEOUT_MS = 1000;
-/** First pause after an attempt of `redial` that said nothing; each further one is twice as long. */
+/** The first delay after an inconclusive attempt of `redial`. Each further delay doubles. */
 export const REDIAL_AGAIN_MS = 5;
-/** A stream that was lost while its connection lives is opened again after this. */
+/** The delay before reopening a stream that closed while its connection is still alive. */
 export const STREAM_REOPEN_MS = 100;
-/** Own addresses are asked of the system this seldom. */
+/** How long this node's own addresses are cached. */
 export const ADDRESSES_KEPT_MS = 2000;
-/** Silent peers: libp2p pings this often and closes the connection when no answer comes. */
+/** libp2p pings each peer at this interval and closes the connection if there is no response. */
 export const PING_INTERVAL_MS = 5000;
 /**
- * Pings under way on one connection. libp2p's own limit is one: when the next one came while a busy peer had not answered,
- * or while somebody asked whether the peer is there, the connection was taken for dead.
+ * The maximum number of concurrent pings on a connection. With libp2p's default of one, a second
+ * ping to a busy peer fails and the connection is treated as dead.
  */
 export const PINGS_PARALLEL_MAX = 32;
 export const PING_TIMEOUT_MS = 5000;
 export const PING_TIMEOUT_MS_MAX = 10_000;
-/** The same warning about the same peer or address is given at most this often. */
+/** The minimum interval between identical warnings about the same peer or address. */
 export const WARN_AGAIN_MS = 60_000;
 export const WARN_KEYS_MAX = 1024;
 
-/** Up to so many subscribers an own beacon goes to each of them at once; beyond, only along gossipsub's mesh. */
+/**
+ * Up to this many subscribers, a beacon is sent directly to each one. Above it, only gossipsub's
+ * mesh is used.
+ */
 export const GOSSIP_FLOOD_PEERS_MAX = 32;
 
 export const MDNS_PORT = 5353;
 export const MDNS_SEEKING_MS = 1000;
 export const MDNS_INTERVAL_MS = 10_000;
-/** Between two answers of a node, however many ask (RFC 6762, section 6). */
+/** The minimum interval between a node's mDNS responses (RFC 6762, section 6). */
 export const MDNS_ANSWER_AGAIN_MS = 1000;
 export const MDNS_TTL_S = 120;
-/** Addresses in an answer, which has to fit into one packet on any network. */
+/** The maximum size of the addresses in a response, which must fit in one packet on any network. */
 export const MDNS_TEXT_BYTES_MAX = 1000;
-/** Network cards that are asked by: a machine with many containers has hundreds. */
+/**
+ * The maximum number of interfaces on which queries are sent. A host with many containers has
+ * hundreds.
+ */
 export const MDNS_CARDS_MAX = 32;
-/** Network cards that are tried for an address of one link, when nobody knows by which it is reached. */
+/** The maximum number of interfaces to try for a link-local address whose zone is unknown. */
 export const ZONES_TRIED_MAX = 8;
 
 /** How long a process with this node's own key has to send its boot ID. */

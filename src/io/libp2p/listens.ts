@@ -1,9 +1,15 @@
-/** Whether anybody listens at the addresses of a peer, without a word to whoever does: a busy process could not answer. */
+/**
+ * Checks whether a peer's port accepts TCP connections. No data is exchanged, because a busy
+ * process could not respond.
+ */
 import { connect } from 'node:net';
 import { socketPlace } from './addresses.ts';
 import { LISTENS_TIMEOUT_MS } from './limits.ts';
 
-/** @param addresses multiaddrs. @returns true as soon as one of them takes a connection */
+/**
+ * @param addresses Multiaddrs.
+ * @returns True as soon as one of them accepts a connection.
+ */
 export async function listensAt(addresses: readonly string[]): Promise<boolean> {
   const places = addresses.map(socketPlace).filter((place) => place !== undefined);
   return Promise.any(places.map(connected)).then(

@@ -1,4 +1,4 @@
-/** libp2p's own log lines as debug notes. Switched off, a call costs one empty function. */
+/** Forwards libp2p's log as debug notes. When disabled, each call is a no-op. */
 import { format } from 'node:util';
 import type { ComponentLogger, Logger } from '@libp2p/interface';
 import type { Observer } from '../../ports/observer.ts';
@@ -34,7 +34,8 @@ function logger(observer: Observer, component: string): Logger {
 function shown(value: unknown): unknown {
   if (value instanceof Error) return `${value.name}: ${value.message}`;
   const { toString } = Object(value) as { readonly toString: () => string };
-  // Peer ids, addresses and CIDs print themselves; plain objects and lists are left to `format`.
+  // Peer IDs, addresses and CIDs have their own `toString`. Plain objects and arrays are left to
+  // `format`.
   return typeof value === 'object' &&
     toString !== Object.prototype.toString &&
     toString !== Array.prototype.toString

@@ -1,4 +1,4 @@
-/** The libp2p node as Skein wants it, listening on the first free port. */
+/** Configures and starts the libp2p node on the first free port. */
 import { createServer, type AddressInfo } from 'node:net';
 import { identify, type Identify } from '@libp2p/identify';
 import type { Libp2p, PrivateKey } from '@libp2p/interface';
@@ -49,7 +49,7 @@ export type SkeinLibp2p = Libp2p<{
   gossip: GossipSub;
   parts: Parts;
 }>;
-/** What is needed of libp2p's inside. */
+/** The internal libp2p components that Skein uses. */
 interface Parts {
   readonly addressManager: MulticastDNSComponents['addressManager'] & {
     getAddressesWithMetadata(): readonly {
@@ -61,15 +61,18 @@ interface Parts {
   };
 }
 
-/** IPv6 is left out where there is none, or where another program has the port. */
+/** The default listen addresses. IPv6 is skipped if it is unavailable or its port is in use. */
 const ALL_HOSTS = ['0.0.0.0', '::'];
 
 export interface ListenOptions {
-  /** IP addresses to bind. @default all of this machine */
+  /**
+   * The IP addresses to bind.
+   * @default all addresses of this host
+   */
   readonly hosts?: readonly string[];
-  /** 0 = any free port. */
+  /** The port, or 0 for any free port. */
   readonly port: number;
-  /** true: a busy port is an error; false: the next free one is taken. */
+  /** Whether a port in use is an error. If false, the next free port is used. */
   readonly fixed: boolean;
 }
 
@@ -81,7 +84,7 @@ export interface NodeInit {
   readonly listen: ListenOptions;
   readonly announce: readonly string[];
   readonly clones: CloneCheckInit;
-  /** Set to see libp2p's own log. */
+  /** If set, receives libp2p's own log. */
   readonly debug: Observer | undefined;
 }
 
@@ -102,7 +105,7 @@ export async function startLibp2p(
       return { node, listening };
     } catch (error) {
       if (!/EADDRINUSE/.test(String(error))) throw cannotListen(hosts, port, error);
-      // Somebody was faster between the test and the bind.
+      // Another process took the port between the check and the bind.
     }
   }
   throw cannotListen(
@@ -166,7 +169,10 @@ async function createNode(init: NodeInit, listening: Listening): Promise<SkeinLi
   });
 }
 
-/** What to tell others. A machine that has nothing but addresses of one link, as two laptops on one cable, tells those. */
+/**
+ * Returns the addresses to advertise. Link-local addresses are included only if the host has no
+ * others, as with two laptops joined by a cable.
+ */
 function reachable(found: Multiaddr[], listening: Listening): Multiaddr[] {
   const addresses = found.map((address) => multiaddr(withoutZone(address.toString())));
   if (addresses.some((address) => !isLoopback(hostPort(address.toString())?.host ?? '')))
@@ -181,7 +187,7 @@ function reachable(found: Multiaddr[], listening: Listening): Multiaddr[] {
   ];
 }
 
-/** A port that is free on this address: all of a node's addresses have the same one. */
+/** Returns a free port on `host`. A node uses the same port on all its addresses. */
 function anyPort(host: string): Promise<number> {
   return new Promise((resolve, reject) => {
     const server = createServer();
@@ -194,8 +200,8 @@ function anyPort(host: string): Promise<number> {
 }
 
 /**
- * Whether the port is free on all of the addresses. libp2p is content when it can listen on one of them.
- * @throws SkeinError OPTION_INVALID when there is no listening on one of them at all.
+ * Returns whether the port is free on all addresses. libp2p would accept binding just one of them.
+ * @throws SkeinError OPTION_INVALID if an address cannot be bound at all.
  */
 async function isFree(hosts: readonly string[], port: number): Promise<boolean> {
   const tries = hosts.map(

@@ -1,7 +1,7 @@
 /**
- * ChaCha20-Poly1305 for noise, by node:crypto. @libp2p/noise gives the key as bytes with each message, and what Node makes
- * of them costs three times as much as encrypting a kilobyte: keys are made once here. Small messages stay with the
- * package's WebAssembly, which is faster at them.
+ * ChaCha20-Poly1305 for Noise, using node:crypto. @libp2p/noise passes the raw key with each
+ * message, and importing it costs three times as much as encrypting a kilobyte, so key objects are
+ * cached here. Small messages still use the package's WebAssembly, which is faster for them.
  */
 import { createCipheriv, createDecipheriv, createSecretKey, type KeyObject } from 'node:crypto';
 import type { ICryptoInterface } from '@libp2p/noise';
@@ -9,13 +9,13 @@ import { defaultCrypto } from '@libp2p/noise/crypto';
 
 const CIPHER = 'chacha20-poly1305';
 const TAG_BYTES = 16;
-/** From here on node:crypto is faster. */
+/** From this message size on, node:crypto is faster than WebAssembly. */
 const NATIVE_BYTES_MIN = 512;
 
 type Encrypt = ICryptoInterface['chaCha20Poly1305Encrypt'];
 type Decrypt = ICryptoInterface['chaCha20Poly1305Decrypt'];
 
-/** The bytes of a key live as long as the connection that uses them, and never change. */
+/** Key objects by their raw bytes, which never change and live as long as their connection. */
 const keys = new WeakMap<Uint8Array, KeyObject>();
 
 function keyOf(bytes: Uint8Array): KeyObject {
@@ -47,7 +47,7 @@ const decrypt: Decrypt = (ciphertext, nonce, ad, key, target) => {
   const bytes = ciphertext.subarray();
   decipher.setAuthTag(bytes.subarray(length));
   const plaintext = decipher.update(bytes.subarray(0, length));
-  // Throws when the tag does not fit.
+  // Throws if the authentication tag does not match.
   decipher.final();
   return plaintext;
 };

@@ -1,4 +1,7 @@
-/** Warnings to the observer, each at most once in a while per subject: a peer in trouble must not flood the log. */
+/**
+ * Logs to the observer, with warnings rate-limited per subject so that a faulty peer cannot flood
+ * the log.
+ */
 import type { Clock } from '../../ports/clock.ts';
 import type { Note, NoteLevel, Observer } from '../../ports/observer.ts';
 import { WARN_AGAIN_MS, WARN_KEYS_MAX } from './limits.ts';
@@ -19,7 +22,7 @@ export class Notes {
     );
   }
 
-  /** @param subject peer or address that the rate limit is about. */
+  /** @param subject The peer or address to which the rate limit applies. */
   warn(event: string, subject: string, message: string, data?: Note['data']): void {
     const key = `${event} ${subject}`;
     const now = this.#clock.now();

@@ -1,23 +1,29 @@
-/** What became of an attempt to connect, read from libp2p's errors. */
+/** Classifies failed connection attempts from libp2p's errors. */
 import { CLONE_ERROR } from './discovery/clone-check.ts';
 
 export type DialFailure =
-  /** A machine answered that nobody listens at that port. */
+  /** The host refused the connection: nothing listens on that port. */
   | 'refused'
-  /** Another node answers at the address of this one. */
+  /** A different node than expected responded at the address. */
   | 'other-peer'
-  /** The address is one of our own. */
+  /** The address belongs to this node. */
   | 'self'
-  /** Another process with the key of this node answers. */
+  /** Another process with this node's key responded. */
   | 'clone'
-  /** TCP and the exchange of nonces worked, then nothing readable came: another cluster key. */
+  /**
+   * The TCP connection and nonce exchange succeeded, but the data was unreadable: the cluster key
+   * differs.
+   */
   | 'key'
-  /** The handshake began and came to no end in time: a stopped process, or another key. */
+  /** The handshake timed out: the process is suspended or the cluster key differs. */
   | 'stuck'
   | 'unreachable'
   | 'stopped';
 
-/** @param encrypting the private network's nonces were exchanged and the encrypted handshake had begun. */
+/**
+ * @param encrypting Whether the private network's nonces were exchanged and the encrypted handshake
+ * had begun.
+ */
 export function dialFailure(error: unknown, encrypting: boolean): DialFailure {
   const errors = flattened(error);
   const has = (test: (error: Error) => boolean): boolean => errors.some(test);

@@ -1,10 +1,12 @@
 /**
- * Which peers are up. A peer is up while at least one connection to it is open whose hello arrived and fits. Two
- * connections to one peer (both dialled at once) are tolerated: the first greeted one carries our messages, the other
- * takes over when it closes. A hello with another boot id is another process: the older connections are dead, closed or
- * not, so the peer goes down and comes up again. The same when a peer dials us that has long been connected: it only does
- * so when for it that connection is gone (its address changed, its firewall or a router forgot it), and what we would send
- * on it reached nobody until our own system gives up.
+ * Tracks which peers are up. A peer is up while it has an open connection with an accepted hello.
+ * If both sides dial at once, the first connection to complete the hello carries our messages, and
+ * the other takes over when it closes.
+ *
+ * A hello with a new boot ID means a new process, so older connections are dead and the peer goes
+ * down and comes up again. The same applies when a long-connected peer dials us. It does so only if
+ * it has lost the connection (its address changed, or a firewall or router dropped it), so our
+ * messages would be lost until TCP times out.
  */
 import type { Connection, Stream } from '@libp2p/interface';
 import type { NodeId } from '../../core/lib/ids.ts';
@@ -24,16 +26,22 @@ export interface PeerTableInit {
   readonly notes: Notes;
   readonly events: TransportEvents;
   readonly up: (peer: NodeId) => void;
-  /** The last connection closed. @param wasUp false = it never came to a hello. */
+  /**
+   * Called when the last connection closes.
+   * @param wasUp False if no hello was ever accepted.
+   */
   readonly gone: (peer: NodeId, wasUp: boolean) => void;
   readonly refused: (peer: NodeId) => void;
-  /** The peer speaks another version of the protocol. @param other of its software, if its hello came. */
+  /**
+   * Called if the peer uses another protocol version.
+   * @param other The peer's versions, if its hello arrived.
+   */
   readonly foreign: (link: Link, other: Pick<Hello, 'wireVersion' | 'version'> | undefined) => void;
 }
 
 interface Peer {
   readonly links: Set<Link>;
-  /** Carries our messages; its hello is the peer's. */
+  /** The link that carries our messages. Its hello describes the peer. */
   primary: (Link & { hello: Hello }) | undefined;
   wasUp: boolean;
 }
@@ -43,7 +51,7 @@ export class PeerTable {
   readonly #hello: Uint8Array;
   readonly #peers = new Map<NodeId, Peer>();
   readonly #links = new Map<string, Link>();
-  /** Boot ids that another one took the place of. */
+  /** The boot IDs of each peer's earlier processes. */
   readonly #past = new Map<NodeId, readonly string[]>();
   readonly #greetings = new Set<(link: Link, bootId: string) => void>();
   #order = 0;
@@ -61,12 +69,12 @@ export class PeerTable {
     return this.#peers.get(peer)?.primary?.hello.bootId;
   }
 
-  /** Where the peer's primary connection leads to, '' when it is down. */
+  /** Returns the remote address of the peer's primary connection, or '' if the peer is down. */
   linkAddress(peer: NodeId): string {
     return this.#peers.get(peer)?.primary?.connection.remoteAddr.toString() ?? '';
   }
 
-  /** Any connection, greeted or not. */
+  /** Returns whether the peer has any connection, with or without a hello. */
   hasLink(peer: NodeId): boolean {
     return this.#peers.has(peer);
   }
@@ -75,18 +83,18 @@ export class PeerTable {
     return [...this.#peers].filter(([, peer]) => peer.primary !== undefined).map(([id]) => id);
   }
 
-  /** Calls `listener` for every hello that fits. @returns ends it. */
+  /** Calls `listener` for every accepted hello. Returns a function that unsubscribes it. */
   onGreeting(listener: (link: Link, bootId: string) => void): () => void {
     this.#greetings.add(listener);
     return () => this.#greetings.delete(listener);
   }
 
-  /** Rank of the next connection: links with a lower one are older than now. */
+  /** The sequence number of the next connection. All existing links have a lower one. */
   get nextOrder(): number {
     return this.#order;
   }
 
-  /** Closes the connections that are older than `order`: what they led to is known to be gone. */
+  /** Closes the peer's connections older than `order`, which are known to be dead. */
   abortOlder(peer: NodeId, order: number, reason: string): void {
     for (const link of this.#peers.get(peer)?.links ?? []) {
       if (link.order >= order) continue;
@@ -138,7 +146,10 @@ export class PeerTable {
     });
   }
 
-  /** Sends what is queued and lets go of every connection without telling anybody: the node stops. */
+  /**
+   * Flushes the queues and forgets all connections without emitting events. Called when the node
+   * stops.
+   */
   stop(): void {
     for (const link of this.#links.values()) link.closed();
     this.#links.clear();
@@ -208,7 +219,10 @@ export class PeerTable {
     return true;
   }
 
-  /** A process that was replaced and is back was never gone: two of them have one key. */
+  /**
+   * Records a replaced boot ID, and warns if a replaced process reappears, which means that two
+   * processes share a node key.
+   */
   #replaced(before: Link & { hello: Hello }, now: Link, bootId: string): void {
     const past = this.#past.get(before.peer) ?? [];
     if (past.includes(bootId)) {
@@ -227,7 +241,7 @@ export class PeerTable {
       if (this.#past.size > KNOWN_PEERS_MAX) this.#past.delete(oldest);
   }
 
-  /** Chooses the link that carries our messages, if there is none. */
+  /** Chooses a primary link if the peer has none. */
   #promote(id: NodeId, peer: Peer): void {
     if (peer.primary !== undefined) return;
     const next = [...peer.links].find(

@@ -1,10 +1,12 @@
 /**
- * libp2p's private network (@libp2p/pnet) with its cipher kept within bounds. `xsalsa20` 1.2.0 shares one WebAssembly
- * memory of 640 KiB between all connections of a process, and growing it is fatal: every growth detaches the views of
- * the other ciphers, which makes each of them grow it again, until the limit of 64 MiB throws out of a socket event and
- * ends the process. It must grow when a chunk is larger than what is left, and what is left shrinks by 128 bytes with
- * each connection ever made, since @libp2p/pnet never gives a cipher's place back. So: chunks are bounded, and places
- * are given back when a connection closes. With both, CONNECTIONS_MAX connections fit.
+ * Wraps libp2p's private network (@libp2p/pnet) to bound the memory of its cipher. `xsalsa20` 1.2.0
+ * shares 640 KiB of WebAssembly memory between all connections of a process, and growing it is
+ * fatal. Each growth detaches the other ciphers' views, so each of them grows it again, until the
+ * 64 MiB limit throws in a socket event and ends the process.
+ *
+ * The memory grows when a chunk exceeds the free space, and @libp2p/pnet leaks 128 bytes of it per
+ * connection. This wrapper therefore limits the chunk size and frees the ciphers when a connection
+ * closes, so that CONNECTIONS_MAX connections fit.
  */
 import { preSharedKey, type ProtectorComponents } from '@libp2p/pnet';
 import type { ConnectionProtector, MultiaddrConnection } from '@libp2p/interface';
@@ -21,7 +23,7 @@ interface BoxFields {
   outboundXor: Cipher;
 }
 
-/** @param psk content of a swarm key file. */
+/** @param psk The content of a swarm key file. */
 export function privateNetwork(
   psk: Uint8Array,
 ): (components: ProtectorComponents) => ConnectionProtector {
@@ -35,7 +37,10 @@ export function privateNetwork(
   };
 }
 
-/** What comes in is bounded already: a socket is read in pieces of at most 64 KiB. */
+/**
+ * Limits outgoing chunks. Incoming chunks need no limit, because sockets are read at most 64 KiB at
+ * a time.
+ */
 function bounded(box: MultiaddrConnection): MultiaddrConnection {
   const fields = box as unknown as BoxFields;
   fields.maxMessageSize = CIPHER_CHUNK_BYTES;
@@ -43,7 +48,7 @@ function bounded(box: MultiaddrConnection): MultiaddrConnection {
     for (const name of ['inboundXor', 'outboundXor'] as const) {
       const cipher = fields[name];
       if (cipher === spent) continue;
-      // Bytes that are still delivered after the close have nobody who could want them.
+      // Data that is still delivered after the close can be discarded.
       fields[name] = spent;
       cipher.final();
     }

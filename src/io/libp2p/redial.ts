@@ -1,4 +1,7 @@
-/** Is the process behind a peer still there? The answer lets voters elect a new leader without a full timeout. */
+/**
+ * Checks whether a peer's process is still alive. A definite result lets voters elect a new leader
+ * without waiting for the full timeout.
+ */
 import type { NodeId } from '../../core/lib/ids.ts';
 import type { Clock, Timer } from '../../ports/clock.ts';
 import type { RedialOutcome } from '../../ports/transport.ts';
@@ -9,7 +12,7 @@ import type { PeerTable } from './peer-table.ts';
 export interface RedialInit {
   readonly clock: Pick<Clock, 'setTimer'>;
   readonly table: Pick<PeerTable, 'nextOrder' | 'bootIdOf' | 'abortOlder' | 'onGreeting'>;
-  /** A round trip over the present connection, within CONFIRM_TIMEOUT_MS. */
+  /** Pings the peer over the current connection, with a timeout of CONFIRM_TIMEOUT_MS. */
   readonly confirm: (peer: NodeId) => Promise<boolean>;
   readonly dial: (peer: NodeId) => Promise<DialResult>;
 }
@@ -27,7 +30,8 @@ export async function redial(
   if (present !== undefined && (await init.confirm(peer)))
     return verdict(table.bootIdOf(peer) ?? present);
   const outcome = await dialledOrGreeted(init, peer, (bootId, order) => {
-    // It answers on another connection: the one that did not must not carry our messages until the system gives it up.
+    // The peer responded on another connection. Close the unresponsive one, which would otherwise
+    // carry our messages until TCP times out.
     if (present !== undefined)
       table.abortOlder(
         peer,
@@ -36,17 +40,18 @@ export async function redial(
       );
     return verdict(bootId);
   });
-  // Nobody listens there any more, or somebody else does: what we still hold is half of a dead connection.
+  // The port is closed or belongs to another process, so our remaining connections are half-open.
   if (outcome === 'refused' || outcome === 'rebooted')
     table.abortOlder(peer, before, `the peer process is gone (${outcome})`);
   return outcome;
 }
 
 /**
- * Whatever comes first: a hello (over our connection or one that the peer opened), a failure that says enough, the timeout.
+ * Waits for the first of three things: a hello on any connection, a conclusive dial failure, or the
+ * timeout.
  *
- * A process that dies closes its connections one by one, and the port it listens at may be among the last: who asks in
- * between is let in and cut off. That says nothing yet, so the question is asked again, after ever longer pauses.
+ * A dying process may close its listening port after its connections, so a dial can be accepted and
+ * then reset. That is inconclusive, so the dial is retried with exponential backoff.
  */
 function dialledOrGreeted(
   init: RedialInit,

@@ -1,6 +1,6 @@
 /**
- * TCP on addresses that are known on one link only, such as fe80::1%eth0. @libp2p/tcp neither tells the socket by which
- * network card it is to dial, nor takes a connection whose other end has such an address.
+ * Adds support for link-local addresses such as fe80::1%eth0 to @libp2p/tcp, which neither passes
+ * the zone to the socket nor accepts connections from such addresses.
  */
 import type { Server, Socket } from 'node:net';
 import type { Transport } from '@libp2p/interface';
@@ -33,7 +33,10 @@ export function tcpByCard(options: TCPOptions): (components: TCPComponents) => T
   };
 }
 
-/** Of a listener. What stands in its context or in the options of a dial goes to the socket instead of what the address says. */
+/**
+ * The private fields of a listener. Options in its `context`, like those of a dial, override the
+ * address when the socket is created.
+ */
 interface Inside {
   readonly server: Server;
   readonly context: object;

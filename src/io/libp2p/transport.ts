@@ -1,6 +1,7 @@
 /**
- * The `Transport` port on libp2p: TCP, pre-shared cluster key, Noise, yamux; beacons over gossipsub; mDNS and a
- * bootstrap list to find each other. Decisions are in the files beside this one; here the parts are put together.
+ * Implements the `Transport` port on libp2p: TCP, the pre-shared cluster key, Noise and yamux, with
+ * gossipsub for beacons, and mDNS and a bootstrap list for discovery. This file wires together the
+ * components in this directory.
  */
 import type { Connection, IdentifyResult, PrivateKey } from '@libp2p/interface';
 import { peerIdFromString } from '@libp2p/peer-id';
@@ -48,42 +49,61 @@ import { listensAt } from './listens.ts';
 import { redial } from './redial.ts';
 
 export interface Libp2pTransportInit {
-  /** Ed25519: the node's identity. */
+  /** The Ed25519 key that identifies the node. */
   readonly privateKey: PrivateKey;
-  /** Content of a libp2p swarm key file (`ClusterKey.psk`). */
+  /** The content of a libp2p swarm key file (`ClusterKey.psk`). */
   readonly psk: Uint8Array;
   readonly clusterName: string;
   readonly bootId: string;
-  /** Of the software, for people. */
+  /** The Skein version, for display. */
   readonly version: string;
-  /** Of the software, for other nodes. Another one only in tests. @default LEVEL */
+  /**
+   * The feature level to advertise. Only tests override it.
+   * @default LEVEL
+   */
   readonly level?: number;
   readonly listen: ListenOptions;
   /** Multiaddrs, `host:port` or DNS names. */
   readonly bootstrap: readonly string[];
   readonly mdns: boolean;
-  /** Multiaddrs to tell others instead of the detected ones. @default [] */
+  /**
+   * Multiaddrs to advertise instead of the detected ones.
+   * @default []
+   */
   readonly announce?: readonly string[];
-  /** Called when an older process with the same key answers at `address`: this one has to stop. */
+  /**
+   * Called when an older process with the same key responds at `address`. This process must then
+   * stop.
+   */
   readonly onClone?: (address: string) => void;
   readonly observer: Observer;
   readonly clock: Clock;
-  /** libp2p's own log as debug notes. Costs much on every message. @default false */
+  /**
+   * Whether to forward libp2p's log as debug notes, which slows down every message.
+   * @default false
+   */
   readonly libp2pLog?: boolean;
 }
 
 export interface Libp2pTransport extends Transport {
-  /** Port that is listened on: the one asked for or a later one. */
+  /** The port in use, which may be higher than the requested one. */
   readonly port: number;
-  /** Ask for other nodes every second instead of every 10, while no cluster is known. No effect without mDNS. */
+  /**
+   * Sets whether to send mDNS queries every second instead of every 10, while no cluster is known.
+   * No effect without mDNS.
+   */
   setSeeking(on: boolean): void;
-  /** `host:port` for the line to join from another machine; the likeliest first. */
+  /** Returns the `host:port` addresses for join commands, best first. */
   joinAddresses(): string[];
-  /** Resolves when sockets and timers of a stopped transport are gone. */
+  /** Resolves when a stopped transport has closed its sockets and timers. */
   stopped(): Promise<void>;
 }
 
-/** @returns a transport that listens already but says and hears nothing before `start`. @throws SkeinError OPTION_INVALID. */
+/**
+ * @returns A transport that is already listening, but neither sends nor delivers messages before
+ * `start`.
+ * @throws SkeinError OPTION_INVALID.
+ */
 export async function createLibp2pTransport(init: Libp2pTransportInit): Promise<Libp2pTransport> {
   const bootstrap = init.bootstrap.map((text) => parseAddress(text, 'bootstrap'));
   const announce = (init.announce ?? []).map((text) => withoutZone(parseAddress(text, 'announce')));
@@ -94,7 +114,7 @@ export async function createLibp2pTransport(init: Libp2pTransportInit): Promise<
     clones: cloneCheck(init),
     debug: init.libp2pLog === true ? init.observer : undefined,
   });
-  // Streams that come before `start` wait in their own buffers.
+  // Streams that arrive before `start` wait in their own buffers.
   for (const channel of channels) {
     await node.handle(
       protocolOf(channel),
@@ -109,7 +129,7 @@ export async function createLibp2pTransport(init: Libp2pTransportInit): Promise<
   return new TransportOnLibp2p({ ...init, bootstrap, announce }, node, listening, gate.resolve);
 }
 
-/** Of two processes with one key the later one stops, and the earlier one logs a warning. */
+/** If two processes share a key, the later one stops and the earlier one logs a warning. */
 function cloneCheck({ bootId, clock, observer, onClone }: Libp2pTransportInit): CloneCheckInit {
   const boot = { bootId, startedAt: Math.max(0, Math.round(clock.wall())) };
   const notes = new Notes(observer, clock);
@@ -131,7 +151,7 @@ function cloneCheck({ bootId, clock, observer, onClone }: Libp2pTransportInit): 
 type InboundStream =
   Parameters<PeerTable['inbound']> extends [Channel, ...infer Rest] ? Rest : never;
 
-/** What runs between `start` and `stop`. */
+/** The components that exist between `start` and `stop`. */
 interface Running {
   readonly events: TransportEvents;
   readonly table: PeerTable;
@@ -175,7 +195,8 @@ class TransportOnLibp2p implements Libp2pTransport {
     this.#listening = listening;
     this.#notes = new Notes(init.observer, init.clock);
     this.#connector = new Connector(node, this.#notes);
-    // An outdated address of this node may belong to anybody by now, which is no reason for a warning.
+    // An outdated address of this node may now belong to any host, so failures to dial it are not
+    // logged.
     const quiet = new Connector(node, new Notes({ notify: () => undefined }, init.clock));
     this.#clones = new CloneProbe({
       clock: init.clock,
@@ -275,7 +296,8 @@ class TransportOnLibp2p implements Libp2pTransport {
   }
 
   addresses(): string[] {
-    // libp2p asks the system for its interfaces each time, which costs more than all else a keepalive does.
+    // Cache the addresses, because libp2p queries the interfaces each time, which costs more than
+    // the rest of a keepalive.
     const now = this.#init.clock.now();
     if (now >= this.#addressesUntil) {
       this.#tellPublic();
@@ -286,8 +308,9 @@ class TransportOnLibp2p implements Libp2pTransport {
   }
 
   /**
-   * libp2p keeps a public address to itself until a peer outside has confirmed it, since behind most home routers it would be
-   * wrong. One that a network card of this machine has is right: servers in data centres and universities have no other.
+   * Marks the public addresses of local interfaces as confirmed. libp2p withholds them until an
+   * outside peer confirms them, because of NAT. But an address on a local interface is correct, and
+   * many servers have no other.
    */
   #tellPublic(): void {
     const { addressManager } = this.#node.services.parts;
@@ -329,8 +352,9 @@ class TransportOnLibp2p implements Libp2pTransport {
   }
 
   /**
-   * Only where the peer was last, if that is known: another process may listen at another of its addresses. Where somebody
-   * else is by now, as after a container was started anew without its data, the peer is gone.
+   * Checks whether the peer's port is open. Only its last host is tried, if known, because another
+   * process may listen at its other addresses. If a different node is now at that address, as after
+   * a container restart without its data, the peer is gone.
    */
   listens(peer: NodeId, done: (listens: boolean) => void): void {
     const running = this.#running;
@@ -420,7 +444,10 @@ class TransportOnLibp2p implements Libp2pTransport {
     return { events, table, dialer, bootstrap, discovery };
   }
 
-  /** What libp2p itself has learned of a peer with which no hello is possible. */
+  /**
+   * Returns the versions that libp2p's identify protocol reported for a peer with which no hello
+   * can be exchanged.
+   */
   async #softwareOf(
     peer: NodeId,
   ): Promise<{ readonly wireVersion: number; readonly version: string } | undefined> {
@@ -444,7 +471,10 @@ class TransportOnLibp2p implements Libp2pTransport {
     return dialOrder(known, this.addresses(), this.#running?.dialer.lastHostOf(peer));
   }
 
-  /** For those behind a network card: the addresses that it has itself first, also those that are known on its link only. */
+  /**
+   * Returns the addresses to announce on an interface. The interface's own addresses come first,
+   * including link-local ones.
+   */
   #addressesBehind(card: Card, family: Family): string[] {
     const hosts = family === 4 ? card.ip4 : card.ip6;
     const own = this.addresses();
@@ -459,7 +489,10 @@ class TransportOnLibp2p implements Libp2pTransport {
     ];
   }
 
-  /** Dials only where the peer was last, if that is known: another of its addresses could say nothing about that process. */
+  /**
+   * Dials only the peer's last host, if known, because a failure at another address would prove
+   * nothing about its process.
+   */
   async #dialAgain(peer: NodeId): Promise<DialResult> {
     return this.#connector.dialAny(this.#lastPlaces(peer), peer, { force: true });
   }
@@ -492,7 +525,7 @@ function failureOf(
   return 'failure' in result ? result.failure : undefined;
 }
 
-/** Network cards by which an address of one link may be reached. */
+/** Returns the zones through which a link-local address might be reachable. */
 function zonesToTry(): string[] {
   return networkCards()
     .filter(({ internal, zone }) => !internal && zone !== '')

@@ -1,6 +1,6 @@
 /**
- * Two costs of libp2p that are mended from outside, each only when the fields it needs are as expected, so that another
- * version of these packages costs speed and never correctness.
+ * Two performance patches for libp2p. Each applies only if the private fields that it needs are as
+ * expected, so a different package version can cost speed but never correctness.
  */
 import type { Stream, StreamMuxerFactory } from '@libp2p/interface';
 import { STREAM_WINDOW_BYTES } from './limits.ts';
@@ -12,9 +12,9 @@ interface YamuxStreamFields {
 }
 
 /**
- * @libp2p/yamux answers every data frame with a window update: as many socket writes back as forth. A receiver may as
- * well wait until half of the window is used. The window is widened first, which the protocol lets a receiver do at
- * any time, so half of it is still plenty under way.
+ * Sends a window update only when half of the window is used. @libp2p/yamux sends one for every
+ * data frame, which doubles the socket writes. The window is first widened, as the protocol allows,
+ * so that half of it is still enough data in flight.
  */
 export function sparingWindowUpdates(stream: Stream): void {
   const fields = stream as unknown as Partial<YamuxStreamFields>;
@@ -41,8 +41,9 @@ interface NoiseStreamFields {
 }
 
 /**
- * The decoder under @libp2p/noise learns that its buffer is empty from a RangeError, once per read: throwing and catching it
- * costs more than decrypting a small frame. It is told of a frame longer than the buffer instead, for which it waits, too.
+ * Avoids an exception per read. The decoder of @libp2p/noise detects an empty buffer by catching a
+ * RangeError, which costs more than decrypting a small frame. This patch reports a frame longer
+ * than the buffer instead, which also makes the decoder wait.
  */
 export function cheapShortBuffers(factory: StreamMuxerFactory): StreamMuxerFactory {
   return {

@@ -1,4 +1,4 @@
-/** What a log holds, whole or damaged, without its node. Changes nothing. */
+/** Inspects an intact or damaged Raft log offline, without modifying it. */
 import type { CellState } from '../../core/cell/state/state.ts';
 import type { CellId, MemberId, NodeId } from '../../core/lib/ids.ts';
 import { nodeOfMember } from '../../core/lib/ids.ts';
@@ -14,16 +14,19 @@ export interface CheckedLog {
   readonly salvaged: Salvaged;
   readonly cellId: CellId | '';
   /**
-   * Other nodes that have this log: members by the newest configuration that can be read, and those that may have become
-   * members after it, if something is lost.
+   * The other nodes that may have this log: the members in the newest readable configuration and,
+   * if entries were lost, nodes that may have become members since.
    */
   readonly others: readonly { readonly nodeId: NodeId; readonly name: string }[];
-  /** Nobody else can have a copy. Where no configuration can be read that is not known. */
+  /**
+   * Whether no other node can have a copy. False if that is unknown because no configuration is
+   * readable.
+   */
   readonly isAlone: boolean;
 }
 
 /**
- * @param node of the data directory, whose log it should be.
+ * @param node The node that owns the data directory, and so should own the log.
  * @throws SkeinError LOG_NEWER, DISK_FAILED
  */
 export function checkLog(folder: string, node: NodeId): CheckedLog {
@@ -48,7 +51,10 @@ export function checkLog(folder: string, node: NodeId): CheckedLog {
   };
 }
 
-/** Who can hold a log has a session before the log is given to it. What made it a member may be among what is lost. */
+/**
+ * Returns the nodes that may have become members in lost entries. Every such node opens a session
+ * before it receives the log.
+ */
 function laterMembers({ state, configIndex, losses, missing }: Salvaged): MemberId[] {
   if (losses.length + missing === 0) return [];
   const later = [...state.sessions.values()].filter(({ id }) => id > configIndex);

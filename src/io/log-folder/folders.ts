@@ -1,6 +1,6 @@
 /**
- * The folders of logs in a data directory: `log`, which the node uses, and those that were set aside. A log that is put in
- * place of another is written beside it first, and takes its name last.
+ * Manages the Raft log directories of a data directory: the active `log` and those that were set
+ * aside. A replacement log is written under another name and renamed last.
  */
 import {
   closeSync,
@@ -14,11 +14,11 @@ import {
 import { basename, join } from 'node:path';
 
 const LOG_FOLDER = 'log';
-/** Whole, and about to become `log`. */
+/** A complete log that is about to be renamed to `log`. */
 const NEXT_FOLDER = 'log-next';
 const ASIDE_PREFIX = 'log-set-aside-';
 
-/** Makes the folder at the first start. Finishes what `useLog` began, if that was interrupted. */
+/** Returns the log directory, creating it on the first start. Completes an interrupted `useLog`. */
 export function openLogFolder(dataDir: string): string {
   const folder = logFolder(dataDir);
   const next = join(dataDir, NEXT_FOLDER);
@@ -35,7 +35,7 @@ export function isAside(folder: string): boolean {
   return basename(folder).startsWith(ASIDE_PREFIX);
 }
 
-/** The oldest first. */
+/** Returns the log directories that were set aside, oldest first. */
 export function foldersAside(dataDir: string): readonly string[] {
   return readdirSync(dataDir)
     .filter((name) => name.startsWith(ASIDE_PREFIX))
@@ -44,15 +44,16 @@ export function foldersAside(dataDir: string): readonly string[] {
 }
 
 /**
- * The log in `folder`, whole in itself, is the one that the node starts with; what it used before is set aside.
- * @param now wall ms. @returns where that is, '' if there was none.
+ * Makes the complete log in `folder` the active one, and sets the previous log aside.
+ * @param now Wall-clock time in ms.
+ * @returns The new path of the previous log, or '' if there was none.
  */
 export function useLog(dataDir: string, folder: string, now: number): string {
   const present = logFolder(dataDir);
   const next = join(dataDir, NEXT_FOLDER);
-  // Left by a process that ended between two of these steps.
+  // An earlier process was interrupted between these steps.
   if (existsSync(next)) renameSync(next, asideName(dataDir, now));
-  // By this name the next start finds it, should this process end before the last step.
+  // If this process is interrupted from here on, the next start finds the log under this name.
   renameSync(folder, next);
   const aside = existsSync(present) ? asideName(dataDir, now) : '';
   if (aside !== '') renameSync(present, aside);
@@ -61,7 +62,7 @@ export function useLog(dataDir: string, folder: string, now: number): string {
   return aside;
 }
 
-/** @returns a name that is free: with the time, which every file system takes. */
+/** Returns an unused directory name with a timestamp that is valid on every file system. */
 function asideName(dataDir: string, now: number): string {
   const time = new Date(now).toISOString().slice(0, 19).replaceAll(':', '-');
   const name = join(dataDir, `${ASIDE_PREFIX}${time}`);
@@ -71,7 +72,7 @@ function asideName(dataDir: string, now: number): string {
 }
 
 function syncFolder(folder: string): void {
-  // Windows opens no folders; its rename is journaled.
+  // Windows cannot open directories for syncing, but journals its renames.
   if (process.platform === 'win32') return;
   const file = openSync(folder, 'r');
   try {

@@ -1,9 +1,10 @@
 /**
- * Makes a log that a node can start with of whatever another one still holds. The old folder stays.
+ * Builds a usable Raft log from the readable parts of another one, which is kept.
  *
- * A cell id stands for one history. It is kept while nobody else can have a copy, and the ids of the runs with it; where
- * others may, the recovered log is that of a new cell, which never mixes with what they still have. In both cases the log
- * goes on far behind its end: no index, and so no fence, means two things.
+ * A cell ID identifies one history. If no other node can have a copy, the cell ID and the run IDs
+ * are preserved. Otherwise the recovered log starts a new cell, so that it never mixes with those
+ * copies. In both cases the log resumes far beyond its old end, so that no index, and therefore no
+ * fence, is reused.
  */
 import { randomBytes } from 'node:crypto';
 import { chownSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
@@ -24,20 +25,26 @@ import { realClock } from '../clock.ts';
 import { FolderDisk } from '../disk/disk.ts';
 import type { CheckedLog } from './check-log.ts';
 
-/** Entries that are passed over, besides as many as there is room for in what cannot be read. */
+/**
+ * The number of indexes to skip, in addition to the number of entries that could fit in the
+ * unreadable bytes.
+ */
 const INDEX_GAP = 100_000;
-/** Of the smallest entry in a log. */
+/** The size of the smallest possible log entry. */
 const ENTRY_BYTES_MIN = 4;
 const PAUSE_REASON = 'recovered from a damaged log: effectful modules of it may have been executed';
 
 export interface RebuiltLog {
-  /** In the data directory, complete. */
+  /** The directory with the complete new log, inside the data directory. */
   readonly folder: string;
-  /** Runs that wait for a word of their owner. */
+  /** The runs that were paused until their owner resumes them. */
   readonly paused: readonly RunRecord[];
 }
 
-/** @param checked is used up. @param now wall ms. */
+/**
+ * @param checked Modified by this call, so it must not be reused.
+ * @param now Wall-clock time in ms.
+ */
 export async function rebuildLog(
   dataDir: string,
   checked: CheckedLog,
@@ -78,7 +85,10 @@ export async function rebuildLog(
   return { folder, paused };
 }
 
-/** What they did may be among what is lost: only their owner knows whether they may do it again. */
+/**
+ * Pauses runs with ready or claimed effectful modules. The lost entries may have recorded that
+ * those modules ran, so only the owner can decide whether they may run again.
+ */
 function pauseEffectful(state: CellState, now: number): RunRecord[] {
   const paused: RunRecord[] = [];
   for (const run of state.runs.values()) {
@@ -128,8 +138,8 @@ async function write(
 }
 
 /**
- * Gives a whole log back the identity that it has lost. @returns false if the log does not name this node, which then
- * cannot be a member of its cell.
+ * Restores the missing identity file of an intact log.
+ * @returns False if the log does not list this node as a member.
  */
 export async function renewIdentity(checked: CheckedLog, node: NodeId): Promise<boolean> {
   const { config } = checked.salvaged;
@@ -145,7 +155,7 @@ export async function renewIdentity(checked: CheckedLog, node: NodeId): Promise<
   return true;
 }
 
-/** It may be root who recovers the log of another user's node. */
+/** Gives the new files to the owner of the data directory, in case root ran the recovery. */
 function giveToOwner(dataDir: string, folder: string): void {
   if (process.getuid?.() !== 0) return;
   const { uid, gid } = statSync(dataDir);

@@ -1,4 +1,7 @@
-/** Names that users make up, as labels: each costs memory for as long as the node runs, so there is an end to them. */
+/**
+ * Limits the cardinality of user-defined label values, because each one uses memory until the node
+ * stops.
+ */
 export class BoundedNames {
   readonly #known = new Set<string>();
   readonly #countMax: number;
@@ -7,7 +10,7 @@ export class BoundedNames {
     this.#countMax = countMax;
   }
 
-  /** @returns the name, or `other` when there were enough different ones. */
+  /** Returns `name`, or `other` if it is new and the limit has been reached. */
   of(name: string): string {
     if (this.#known.size < this.#countMax) this.#known.add(name);
     return this.#known.has(name) ? name : 'other';

@@ -1,4 +1,4 @@
-/** Notes → log lines: one JSON object a line for machines, short lines for people. */
+/** Writes notes as log lines, either as one JSON object per line or as short readable text. */
 import { pino } from 'pino';
 import type { Note, NoteLevel, Observer } from '../../ports/observer.ts';
 import type { TerminalOutput } from '../../terminal/output.ts';
@@ -10,18 +10,27 @@ export interface LogInit {
   readonly level: NoteLevel;
   readonly format: 'json' | 'pretty';
   readonly output: TerminalOutput;
-  /** In every line, e.g. `{ node: 'node1' }`; asked each time, since a name may become known only later. */
+  /**
+   * Returns fields for every line, such as `{ node: 'node1' }`. It is called for each line, because
+   * the name may be known only later.
+   */
   readonly bindings?: () => Readonly<Record<string, unknown>>;
-  /** Texts that are never shown, whatever they stand in. */
+  /** Strings that are masked wherever they appear. */
   readonly secrets?: readonly string[];
-  /** Only for `pretty`. @default false */
+  /**
+   * Whether to use colours in the `pretty` format.
+   * @default false
+   */
   readonly colour?: boolean;
-  /** Wall clock, ms. @default Date.now */
+  /**
+   * Returns the wall-clock time in ms.
+   * @default Date.now
+   */
   readonly now?: () => number;
 }
 
 const ranks: Readonly<Record<NoteLevel, number>> = { debug: 0, info: 1, warn: 2, error: 3 };
-/** Keys that the line itself has. */
+/** The keys that every log line already uses. */
 const reserved: ReadonlySet<string> = new Set(['time', 'level', 'msg', 'event']);
 
 export function logObserver(init: LogInit): Observer {
@@ -45,7 +54,7 @@ function jsonWriter({ output, bindings = () => ({}), now = Date.now }: LogInit):
       base: null,
       messageKey: 'msg',
       timestamp: () => `,"time":"${new Date(now()).toISOString()}"`,
-      // Errors come here in their final form.
+      // Errors have already been serialised by `mask`.
       serializers: { err: (err: unknown) => err },
       formatters: { level: (label) => ({ level: label }) },
     },
@@ -84,7 +93,7 @@ function prettyWriter({ output, colour = false, now = Date.now }: LogInit): Writ
   };
 }
 
-/** A word as it is, anything else as JSON. */
+/** Formats a value: a single word as is, anything else as JSON. */
 function shown(value: unknown): string {
   return typeof value === 'string' && /^[^\s"=]+$/.test(value)
     ? value

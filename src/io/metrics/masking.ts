@@ -1,4 +1,7 @@
-/** Makes any data fit for a log line: bounded, plain, without secrets. */
+/**
+ * Prepares arbitrary data for logging: it limits the size, converts to plain values and masks
+ * secrets.
+ */
 import { isSkeinError } from '../../errors.ts';
 
 const TEXT_LENGTH_MAX = 4096;
@@ -8,7 +11,7 @@ const MASK = '***';
 const secretName =
   /(?:^|[a-z_-])(?:psk|token|secret|password|passphrase|authorization|private_?key|cluster_?key)$|^(?:key|skein_key)$/i;
 
-/** @param secrets texts that must not appear anywhere, such as the cluster key. */
+/** @param secrets Strings that must not appear anywhere, such as the cluster key. */
 export function mask(value: unknown, secrets: readonly string[]): unknown {
   return maskAt(value, secrets, 0);
 }
@@ -47,7 +50,7 @@ function maskObject(value: object, secrets: readonly string[], depth: number): u
   );
 }
 
-/** `{type, message, stack, code}` */
+/** Converts an error to `{type, message, stack, code}`. */
 function errorForm(error: Error, secrets: readonly string[]): Record<string, unknown> {
   const code = isSkeinError(error) ? error.code : (error as NodeJS.ErrnoException).code;
   return {

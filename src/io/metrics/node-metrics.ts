@@ -1,16 +1,19 @@
 /**
- * What Prometheus asks of a node. Counting begins when it asks for the first time, so that a node that nobody asks does nothing
- * for it. Each node tells of itself; what happens to runs is counted by whoever leads, so that sums over all nodes are right.
- * Labels never hold ids, and names of pipelines only up to a number.
+ * The Prometheus metrics of a node. Counting starts at the first scrape, so an unscraped node pays
+ * nothing. Run metrics are recorded only by the leader, so sums over all nodes are correct. Labels
+ * never contain IDs, and the number of pipeline names is limited.
  */
 import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from '@prometheus-io/client';
 import type { ClusterStatus, NodeApi, RunEvent } from '../../runtime/api.ts';
 import { BoundedNames } from './bounded-names.ts';
 import { ReadyTimes } from './ready-times.ts';
 
-/** As many as the cluster learns durations of. */
+/**
+ * The maximum number of pipeline names in labels, which equals the number whose durations the
+ * cluster learns.
+ */
 const PIPELINES_MAX = 64;
-/** After a gap the node hears again what was long ago. */
+/** Older events are ignored, because old events are replayed after a gap in the stream. */
 const NEWS_MS = 60_000;
 const LEADER_MS = 500;
 
@@ -21,7 +24,7 @@ const results: Readonly<Record<string, string>> = {
   cancelled: 'cancellation',
   skipped: 'skip',
 };
-/** From a tenth of a second to a day. */
+/** Histogram buckets from 0.1 seconds to one day. */
 const buckets = [0.1, 0.3, 1, 3, 10, 30, 100, 300, 1000, 3600, 10_000, 86_400];
 
 interface MetricsInit {
@@ -196,7 +199,7 @@ export class NodeMetrics {
     );
   }
 
-  /** Where the cell cannot be asked, what was told last stands. */
+  /** Updates the run gauges. If the cell is unreachable, they keep their last values. */
   async #runs(): Promise<void> {
     const { api } = this.#init;
     const signal = AbortSignal.timeout(2000);
@@ -225,7 +228,7 @@ export class NodeMetrics {
         [...(await active('pending', 'pending')), ...(await active('running', 'executing'))],
       );
     } catch {
-      // Whether the cluster is well is told by the others.
+      // Other metrics already show that the cluster is unhealthy.
     }
   }
 
@@ -267,7 +270,7 @@ export class NodeMetrics {
     const name = this.#names.of(runName);
     if (result === 'failure')
       this.#runErrors.inc({ cicd_pipeline_name: name, error_type: 'module_failed' });
-    // A run that was removed meanwhile is not measured.
+    // If the run has been deleted meanwhile, its duration is recorded as 0.
     const submittedAt = await this.#init.api.summary(runId).then(
       (run) => run.submittedAt,
       () => at,
@@ -280,5 +283,5 @@ export class NodeMetrics {
 }
 
 type Sample = readonly [labels: Readonly<Record<string, string>>, value: number];
-/** Of the one gauge that may have nothing to tell at first. */
+/** The labels of `cicd_pipeline_run_active`, the only gauge that may start without samples. */
 const activeLabels = { cicd_pipeline_name: '', cicd_pipeline_run_state: '' };

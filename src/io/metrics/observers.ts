@@ -1,11 +1,16 @@
-/** Observers of observers: to several at once, and counts of what was noted. */
+/** Observers that fan notes out or count them. */
 import type { NoteLevel, Observer } from '../../ports/observer.ts';
 
-/** Kinds of events counted apart; further ones are counted together. */
+/**
+ * The maximum number of event kinds that are counted separately. Further kinds share one counter.
+ */
 export const EVENT_KINDS_MAX = 512;
 export const OTHER_EVENTS = 'other';
 
-/** Each gets every note. One that throws must not keep it from the others: the observed code is never disturbed. */
+/**
+ * Sends every note to each observer. An observer that throws affects neither the others nor the
+ * caller.
+ */
 export function tee(...observers: readonly Observer[]): Observer {
   return {
     notify(note) {
@@ -13,7 +18,7 @@ export function tee(...observers: readonly Observer[]): Observer {
         try {
           observer.notify(note);
         } catch {
-          // Nothing sensible can be done: this is where errors are reported to.
+          // The error cannot be reported, because observers are the reporting mechanism.
         }
       }
     },
@@ -21,7 +26,7 @@ export function tee(...observers: readonly Observer[]): Observer {
 }
 
 export interface EventCounts extends Observer {
-  /** Notes by event since the start. */
+  /** Returns the number of notes per event since the start. */
   counts(): ReadonlyMap<string, number>;
   byLevel(): Readonly<Record<NoteLevel, number>>;
 }

@@ -1,13 +1,16 @@
 /**
- * Since when modules can run. Of those that need no other nothing is told before they run: they could since their run was
- * submitted.
+ * Tracks when modules became ready. Modules without dependencies get no `ready` event, so their
+ * run's submission time is used.
  */
 const READY_MAX = 10_000;
 
 export class ReadyTimes {
   readonly #ready = new Map<string, number>();
   readonly #submitted = new Map<string, number>();
-  /** Some that became ready are not known, so that one without a time may be any. */
+  /**
+   * Whether some ready times were dropped. If so, the submission time is no longer a valid
+   * fallback.
+   */
   #isMissing = false;
 
   submitted(run: string, at: number): void {
@@ -27,7 +30,7 @@ export class ReadyTimes {
     else this.#isMissing = true;
   }
 
-  /** The module is not ready any more. @returns since when it was; undefined where that is not known. */
+  /** Forgets a module that is no longer ready, and returns when it became ready, if known. */
   left(run: string, module: string): number | undefined {
     const key = `${run} ${module}`;
     const at = this.#ready.get(key) ?? (this.#isMissing ? undefined : this.#submitted.get(run));

@@ -1,4 +1,4 @@
-/** A fixed number of bytes that requests reserve in the order of their arrival. */
+/** A fixed budget of bytes that requests reserve in order of arrival. */
 import { SUBMISSION_WAIT_MS_MAX } from './limits.ts';
 
 interface Waiter {

@@ -1,4 +1,4 @@
-/** Whether a run is small enough to be submitted, counted before it is sent. */
+/** Checks the size of a run before it is submitted. */
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { sizeText } from '../../core/lib/size-text.ts';
 import { SkeinError } from '../../errors.ts';
@@ -6,11 +6,11 @@ import { RUN_BYTES_MAX } from '../../protocol/limits.ts';
 import { encodeSpec } from '../../protocol/spec-codec.ts';
 import { SUBMISSION_BYTES_MAX } from './limits.ts';
 
-/** What to do about a run that is too large. */
+/** The hint for a run that is too large. */
 export const TOO_LARGE_HINT =
   'Split it into several runs, use `foreach` for modules that differ only in a value, or move long commands into files.';
 
-/** @throws SkeinError REQUEST_TOO_LARGE with its size and what is allowed */
+/** @throws SkeinError REQUEST_TOO_LARGE with the size and the limit. */
 export function checkSize(spec: RunSpec): void {
   const count = `${spec.modules.length} modules`;
   const body = Buffer.byteLength(JSON.stringify({ spec }));

@@ -1,4 +1,7 @@
-/** A pipeline that came as text, looked at and not submitted: what is wrong, what it asks for, who could take it. */
+/**
+ * Validates the text of a pipeline without submitting it, and reports its problems, parameters and
+ * predicted placement.
+ */
 import { termsOf } from '../../core/cell/state/conditions.ts';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { skippedAhead } from '../../core/plan/preview/predicted-skips.ts';
@@ -37,7 +40,10 @@ const unread: PipelineCheckJson = {
   assumedTools: [],
 };
 
-/** @throws SkeinError REQUEST_INVALID when the body is no pipeline text; what is wrong with the pipeline is the answer. */
+/**
+ * Problems in the pipeline are returned in the result.
+ * @throws SkeinError REQUEST_INVALID if the body itself is malformed.
+ */
 export async function checkPipelineText(
   body: Uint8Array,
   nodes: readonly OfferedNode[],
@@ -74,7 +80,10 @@ export async function checkPipelineText(
   }
 }
 
-/** The file that stands there lies beside the pipeline, on the machine of whoever has that. */
+/**
+ * Marks file parameters with a default as required, because the default is a path on the author's
+ * host.
+ */
 function withoutFileDefaults(pipeline: Pipeline): Pipeline {
   const params = Object.entries(pipeline.params).map(([name, spec]) => [
     name,
@@ -118,7 +127,8 @@ function stepsOf(
         ...(source === undefined
           ? {}
           : { items: source.type === 'list' ? source.values.length : null }),
-        // Items go wherever there is room.
+        // The items of a `foreach` can run on any node with capacity, so no single node is
+        // predicted.
         ...(node === null || source !== undefined ? {} : { node, bytesToMove }),
       });
     }
@@ -143,7 +153,7 @@ function placesOf(
   };
 }
 
-/** Of a pipeline, of its parameters, or of the run as a whole. */
+/** Converts an error in the pipeline, its parameters or the whole run to a list of problems. */
 function problemsOf(error: SkeinError): Pick<PipelineCheckJson, 'problems' | 'problemsCount'> {
   const {
     problems,

@@ -1,4 +1,7 @@
-/** A pipeline that came as text over HTTP. It has no folder: files next to it are on the sender's machine, or came with an earlier run. */
+/**
+ * Compiles a pipeline that was submitted as text over HTTP. It has no directory, so it can use
+ * source files only by taking them from an earlier run.
+ */
 import type { Json, RunSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
 import { compileRun, type CompileOptions } from '../../pipeline/compile/compile.ts';
@@ -7,7 +10,10 @@ import type { Pipeline } from '../../pipeline/model.ts';
 import { withOrigin, type Beside } from '../../pipeline/compile/origin.ts';
 import type { BlobPlace } from '../../pipeline/files/param-files.ts';
 
-/** Makes a run of a pipeline file that came as text. @param from an earlier run, whose files beside the pipeline are taken. */
+/**
+ * Compiles the text of a pipeline file into a run.
+ * @param from An earlier run whose source files are reused.
+ */
 export type CompileText = (
   text: string,
   file: string,
@@ -15,9 +21,12 @@ export type CompileText = (
   from?: string,
 ) => RunSpec | Promise<RunSpec>;
 
-/** What the node does for it. */
+/** The node operations that compiling a submission needs. */
 export interface SubmissionPlace extends BlobPlace {
-  /** What lay beside the pipeline of a run. @throws SkeinError RUN_NOT_FOUND, RUN_SPEC_GONE */
+  /**
+   * Returns the source files of an earlier run.
+   * @throws SkeinError RUN_NOT_FOUND, RUN_SPEC_GONE
+   */
   beside?(run: string): Promise<Beside>;
 }
 

@@ -1,6 +1,9 @@
-/** Bounds of what is submitted over HTTP. */
+/** Limits on submissions over HTTP. */
 
-/** The body of a submission. @limit http 100,000 modules with commands and variables of a few hundred characters fit. */
+/**
+ * The body of a submission. @limit http This fits 100,000 modules with commands and environment
+ * variables of a few hundred characters.
+ */
 export const SUBMISSION_BYTES_MAX = 128 * 1024 * 1024;
 /** A submission that counts as small and never waits for large ones. @limit http */
 export const SMALL_SUBMISSION_BYTES_MAX = 1024 * 1024;
@@ -16,21 +19,36 @@ export const SUBMISSION_UNRESERVED_BYTES = 64 * 1024;
 export const UPLOAD_BYTES_PER_SECOND_MIN = 256 * 1024;
 /** The speed of an upload is measured over this interval. */
 export const UPLOAD_CHECK_MS = 2000;
-/** A longer body is read by a thread of its own; a shorter one takes a few milliseconds where it is. */
+/**
+ * A larger body is parsed on a worker thread. A smaller one takes only a few milliseconds on the
+ * main thread.
+ */
 export const SUBMISSION_HERE_BYTES_MAX = 16 * 1024;
-/** The same for the text of a pipeline, which takes ten times as long as a run that is compiled already. */
+/**
+ * A longer pipeline text is compiled on a worker thread. Text takes ten times as long to process as
+ * a compiled run.
+ */
 export const PIPELINE_HERE_LENGTH_MAX = 2 * 1024;
-/** Submissions that are read at the same time; the others wait for their turn. */
+/** The number of submissions that are parsed concurrently. Further ones are queued. */
 export const SUBMISSION_THREADS_MAX = 2;
-/** Submissions that wait for a thread. */
+/** The maximum number of submissions that wait for a thread. */
 export const SUBMISSIONS_WAITING_MAX = 1000;
-/** Memory of one thread, in MiB: who needs more is refused, and the node goes on. */
+/**
+ * The heap limit of one thread in MiB. A submission that needs more is rejected, and the node keeps
+ * running.
+ */
 export const SUBMISSION_MEMORY_MIB_MAX = 4096;
-/** Time to read one, without what it waits for files: 100,000 modules take some 10 s, and minutes where all cores are busy. */
+/**
+ * The time limit for parsing a submission, excluding waits for files. 100,000 modules take about 10
+ * s, or minutes if all cores are busy.
+ */
 export const SUBMISSION_READ_MS_MAX = 600_000;
-/** Modules that are named when a pipeline is only looked at; the others are counted. */
+/** The maximum number of modules listed in a validation result. Further ones are only counted. */
 export const CHECKED_STEPS_MAX = 100;
-/** Names in one list there. */
+/** The maximum number of names in each list of a validation result. */
 export const CHECKED_NAMES_MAX = 10;
-/** A pipeline with more modules is not played through there: it is looked at again with each key that is typed. */
+/**
+ * Validation skips placement prediction for larger pipelines, because the web UI validates on every
+ * keystroke.
+ */
 export const CHECKED_PLAYED_MAX = 2000;

@@ -1,4 +1,4 @@
-/** What a node and a thread that reads submissions say to each other. */
+/** The messages between a node and its submission threads. */
 import type { OfferedNode } from '../../core/plan/explain/unplaceable.ts';
 import { errorCodes, isSkeinError, SkeinError, type ErrorCode } from '../../errors.ts';
 import type { EncodedSpec } from '../../protocol/spec-codec.ts';
@@ -7,13 +7,13 @@ import type { SubmissionPlace } from './compile-text.ts';
 
 export type ToThread =
   | { readonly type: 'read'; readonly body: Uint8Array }
-  /** A pipeline is looked at and not submitted. @param nodes that could take its modules. */
+  /** Validates a pipeline without submitting it. `nodes` are the candidates for its modules. */
   | { readonly type: 'check'; readonly body: Uint8Array; readonly nodes: readonly OfferedNode[] }
   | { readonly type: 'placed'; readonly id: number; readonly result: Result<unknown> };
 
 export type FromThread =
   | { readonly type: 'done'; readonly result: Result<EncodedSpec | PipelineCheckJson> }
-  /** Files are the node's affair. */
+  /** A request to the main thread, which owns the blob store. */
   | {
       readonly type: 'place';
       readonly id: number;
@@ -21,14 +21,17 @@ export type FromThread =
       readonly argument: unknown;
     };
 
-/** Text that comes over the network names no files beside it. */
+/**
+ * `putKnown` is excluded, because a pipeline submitted over the network has no local source
+ * directory.
+ */
 export type PlaceMethod = Exclude<keyof SubmissionPlace, 'putKnown'>;
 
 export type Result<T> =
   | { readonly ok: true; readonly value: T }
   | {
       readonly ok: false;
-      /** '' for what is no SkeinError. */
+      /** The error code, or '' if the error is not a SkeinError. */
       readonly code: ErrorCode | '';
       readonly message: string;
       readonly data: Record<string, unknown>;
@@ -42,12 +45,12 @@ export function failed(error: unknown): Extract<Result<never>, { ok: false }> {
     : { ok: false, code: '', message, data: {}, stack };
 }
 
-/** Errors carry what people and programs are shown; anything else in them stays behind. */
+/** Keeps only the JSON-serialisable part of an error's data. */
 function plainData(data: Readonly<Record<string, unknown>>): Record<string, unknown> {
   return JSON.parse(JSON.stringify(data)) as Record<string, unknown>;
 }
 
-/** @throws what the other side threw */
+/** Returns the value of a result, or rethrows the error from the other thread. */
 export function valueOf<T>(result: Result<T>): T {
   if (result.ok) return result.value;
   const { code, message, data, stack } = result;

@@ -1,4 +1,4 @@
-/** What a node does for submissions that are read: it keeps their files, and knows those of earlier runs. */
+/** Gives submissions access to the node's blob store and to the source files of earlier runs. */
 import { besideOf } from '../../pipeline/compile/origin.ts';
 import type { NodeApi } from '../../runtime/api.ts';
 import type { NodeBlobs } from '../blobs/node-blobs.ts';

@@ -1,4 +1,7 @@
-/** A run played through, before it runs, on the nodes that a cluster has now, as if nothing else ran there. */
+/**
+ * Predicts the schedule of a run on the cluster's current nodes, assuming that they are otherwise
+ * idle.
+ */
 import { takenFiles } from '../../core/cell/state/copies.ts';
 import { filesOf, filesOfParam } from '../../core/cell/spec/files.ts';
 import { requiresOf } from '../../core/cell/spec/foreach-spec.ts';
@@ -35,35 +38,38 @@ export interface ClusterPlan {
     readonly memory: number;
     readonly bytesPerSecond: number;
   }[];
-  /** Whose durations and files are taken; null = the cluster knows of none. */
+  /** The run that supplied durations and file sizes, or null if there is none. */
   readonly earlierRun: string | null;
-  /** null: some modules start nowhere. */
+  /** The predicted total duration, or null if some modules cannot be placed. */
   readonly makespanMs: number | null;
   readonly unplaced: readonly string[];
-  /** Programs that no node has looked for yet: they are taken to be everywhere. */
+  /** Tools that no node has looked for yet. They are assumed to be on every node. */
   readonly assumedTools: readonly string[];
   readonly modules: readonly PlannedModule[];
 }
 
 export interface PlannedModule {
   readonly module: string;
-  /** null = it starts nowhere. */
+  /** The predicted node, or null if the module cannot be placed or is skipped. */
   readonly node: string | null;
   readonly startMs: number | null;
-  /** Of its inputs, as far as their sizes are known. */
+  /** The total size of the inputs whose sizes are known. */
   readonly inputBytes: number;
-  /** Outputs of others that it takes and of which no earlier run tells the size. */
+  /** The number of input artifacts whose size is not known from an earlier run. */
   readonly unknownInputs: number;
   readonly bytesToMove: number;
   readonly moveMs: number;
   readonly predictedMs: number;
-  /** Where the prediction is from: the file, the earlier run, the average of the others. */
+  /**
+   * The source of `predictedMs`: the pipeline file, the earlier run, or the average of the other
+   * modules.
+   */
   readonly predicted: Known;
-  /** It is not executed when nothing fails. */
+  /** Whether the module is skipped if nothing fails. */
   readonly skipped?: boolean;
 }
 
-/** @param earlier a run of the same name, which tells what files weigh and how long modules take. */
+/** @param earlier A run of the same pipeline, which supplies file sizes and durations. */
 export function playedOn(
   spec: RunSpec,
   known: readonly PlayedNode[],
@@ -134,12 +140,15 @@ export function playedOn(
   };
 }
 
-/** It holds nothing, and any node will do. */
+/** Returns a stand-in for a skipped module, which needs no resources and fits any node. */
 function passedOver({ needs }: ModuleSpec): Rehearsed {
   return { needs, requires: { ...anyRequires, cpu: 0 } };
 }
 
-/** Items are played as one module, which is never done when one of them fits nowhere. */
+/**
+ * Models a `foreach` as one module. If any item fits no node, the module gets that item's
+ * requirements and stays unplaced.
+ */
 function asHardestItem(module: ModuleSpec, nodes: readonly PlayedNode[]): Rehearsed {
   if (module.foreach === undefined) return module;
   const unfit = requiresOf(module).find((requires) => {
@@ -149,7 +158,7 @@ function asHardestItem(module: ModuleSpec, nodes: readonly PlayedNode[]): Rehear
   return unfit === undefined ? module : { ...module, requires: unfit };
 }
 
-/** No node takes modules now. */
+/** Returns the result for a cluster in which no node accepts modules. */
 function nowhere(count: number): Rehearsal {
   const zeros = new Float64Array(count);
   return {
@@ -162,7 +171,7 @@ function nowhere(count: number): Rehearsal {
   };
 }
 
-/** A module and its items, by name. */
+/** Returns a module's items in an earlier run, or the module itself if it has none. */
 function viewsOf(run: RunJson | undefined, { name }: ModuleSpec): RunJson['moduleList'] {
   const items = run?.moduleList.filter(({ item }) => item?.of === name) ?? [];
   return items.length > 0
@@ -170,12 +179,15 @@ function viewsOf(run: RunJson | undefined, { name }: ModuleSpec): RunJson['modul
     : (run?.moduleList.filter((module) => module.name === name && module.item === null) ?? []);
 }
 
-/** A module with `foreach` is played as one: it takes as long as its longest item. */
+/**
+ * Returns a module's duration in an earlier run. For a `foreach` this is the duration of its
+ * longest item.
+ */
 function durationIn(run: RunJson | undefined, module: ModuleSpec): number {
   return viewsOf(run, module).reduce((longest, { durationMs }) => Math.max(longest, durationMs), 0);
 }
 
-/** What goes from module to module, and what comes with the run. */
+/** Returns the artifacts passed between modules and the files submitted with the run. */
 function filesOfRun(
   { modules, params }: RunSpec,
   earlier: RunJson | undefined,

@@ -1,4 +1,6 @@
-/** What a submission says: JSON text to a specification that was checked. The same in any thread. */
+/**
+ * Parses a submission from JSON into a validated run specification. This code runs on any thread.
+ */
 import { parse } from 'secure-json-parse';
 import type { Json, RunSpec } from '../../core/cell/spec/types.ts';
 import { parseAsWritten } from '../../core/lib/written.ts';
@@ -22,7 +24,11 @@ export interface ReadHere {
  */
 const mayExpand = /matrix|foreach|json|format|join|[*\\]/i;
 
-/** Short ones here, since the way to another thread and back takes longer. @throws SkeinError as `specOfSubmission` does */
+/**
+ * Parses a submission. Small ones are parsed on this thread, because a round trip to a worker would
+ * take longer.
+ * @throws SkeinError as `specOfSubmission` does
+ */
 export async function readSubmission(
   bytes: Uint8Array<ArrayBuffer>,
   { compile, readElsewhere }: ReadHere,
@@ -51,7 +57,10 @@ export function parseSubmission(bytes: Uint8Array): unknown {
   }
 }
 
-/** The pipeline says whether a parameter is a number: until then `3.10` is `3.10`. */
+/**
+ * Preserves the spelling of numeric parameters, so that `3.10` stays `3.10` until the pipeline
+ * determines its type.
+ */
 function withWrittenParams(body: unknown, text: string): unknown {
   const { pipeline, params } = (body ?? {}) as Readonly<Record<string, unknown>>;
   if (typeof pipeline !== 'string' || !/\d/.test(JSON.stringify(params ?? null))) return body;
@@ -59,7 +68,7 @@ function withWrittenParams(body: unknown, text: string): unknown {
   return { ...(body as object), params: written };
 }
 
-/** @throws SkeinError REQUEST_INVALID, and what `compile` throws */
+/** @throws SkeinError REQUEST_INVALID, and the errors of `compile`. */
 export async function specOfSubmission(body: unknown, compile: CompileText): Promise<RunSpec> {
   const submission = checked(submitBodySchema, body, 'The body');
   if ('spec' in submission) return submission.spec;

@@ -1,4 +1,7 @@
-/** The thread on which submissions are read, one at a time: the node goes on meanwhile, however large or wrong they are. */
+/**
+ * The worker thread that parses submissions one at a time, so that large or malformed ones cannot
+ * block the node.
+ */
 import { parentPort } from 'node:worker_threads';
 import type { OfferedNode } from '../../core/plan/explain/unplaceable.ts';
 import { encodedSpec } from '../../protocol/spec-codec.ts';

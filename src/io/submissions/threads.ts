@@ -1,4 +1,7 @@
-/** Threads that read submissions. They are begun when they are needed first, and stay for a while: a start takes longer than most of the work. */
+/**
+ * A pool of threads that parse submissions. Threads start on demand and are kept for a while,
+ * because starting one takes longer than most jobs.
+ */
 import { Worker } from 'node:worker_threads';
 import { SkeinError } from '../../errors.ts';
 import type { OfferedNode } from '../../core/plan/explain/unplaceable.ts';
@@ -16,7 +19,7 @@ import {
 } from './limits.ts';
 import { failed, valueOf, type FromThread, type Result, type ToThread } from './messages.ts';
 
-/** A thread without work ends after this. */
+/** An idle thread is terminated after this long. */
 const IDLE_MS = 300_000;
 
 type Task = Exclude<ToThread, { type: 'placed' }> & { readonly body: Uint8Array<ArrayBuffer> };
@@ -47,12 +50,19 @@ export class SubmissionThreads {
     this.#init = init;
   }
 
-  /** @param body is gone after this. @throws SkeinError as `specOfSubmission` does; REQUEST_TOO_LARGE when it takes too much time or memory; LIMIT_EXCEEDED */
+  /**
+   * @param body Transferred to the thread, so the caller must not use it afterwards.
+   * @throws SkeinError as `specOfSubmission` does; REQUEST_TOO_LARGE if parsing takes too much time
+   * or memory; LIMIT_EXCEEDED
+   */
   read(body: Uint8Array<ArrayBuffer>): Promise<EncodedSpec> {
     return this.#perform({ type: 'read', body }) as Promise<EncodedSpec>;
   }
 
-  /** @param body is gone after this. @throws SkeinError as `checkPipelineText` and `read` do */
+  /**
+   * @param body Transferred to the thread, so the caller must not use it afterwards.
+   * @throws SkeinError as `checkPipelineText` and `read` do
+   */
   check(body: Uint8Array<ArrayBuffer>, nodes: readonly OfferedNode[]): Promise<PipelineCheckJson> {
     return this.#perform({ type: 'check', body, nodes }) as Promise<PipelineCheckJson>;
   }
@@ -83,7 +93,10 @@ export class SubmissionThreads {
     for (const thread of this.#threads) thread.end(error);
   }
 
-  /** Parsing takes many times the size of a body, so large ones are parsed one at a time. That also leaves a thread for small ones. */
+  /**
+   * Starts the next job. Parsing needs many times the size of a body in memory, so large bodies are
+   * parsed one at a time. That also leaves a thread for small ones.
+   */
   #next(): void {
     const threads = [...this.#threads];
     const hasLarge = threads.some((thread) => thread.hasLargeJob);
@@ -114,7 +127,10 @@ class SubmissionThread {
   readonly #worker: Worker;
   #job: Job | undefined;
   #timer: NodeJS.Timeout | undefined;
-  /** What it asked the node for, and waits for: that time is not its own. */
+  /**
+   * The number of pending requests to the main thread. The time limit is suspended while there are
+   * any.
+   */
   #asked = 0;
 
   constructor(init: SubmissionThreadsInit, free: () => void, ended: () => void) {

@@ -1,4 +1,4 @@
-/** Who needs a token for HTTP over TCP, and how that is said at the start. docs/usage.md has the table. */
+/** Decides which TCP clients need a token, and describes that policy for the start banner. */
 import type { Socket } from 'node:net';
 import type { HttpToken } from '../../key/http-token.ts';
 import { PeerUsers, trustedUsers } from '../../peer-user.ts';
@@ -6,15 +6,21 @@ import { PeerUsers, trustedUsers } from '../../peer-user.ts';
 export interface HttpAccess {
   readonly token: string;
   readonly isTrusted: (socket: Socket) => Promise<boolean>;
-  /** The system user of a connection within this machine, where the system tells. */
+  /** Returns the uid of a local client, if the operating system reveals it. */
   readonly userOf: (socket: Socket) => Promise<number | undefined>;
-  /** One line for the start: who gets in. */
+  /** A one-line description of who has access, for the start banner. */
   readonly shown: string;
-  /** Set only when this start has made the token and somebody will need it: the one time it is shown. */
+  /**
+   * The token, set only if it was just created and some client will need it. It is shown only this
+   * once.
+   */
   readonly newToken?: string;
 }
 
-/** A token that the user set is asked of everybody, since a proxy of his own may rely on it. */
+/**
+ * A token from the environment is required of every client, because the user's proxy may rely on
+ * that.
+ */
 export async function httpAccess(token: HttpToken, host: string): Promise<HttpAccess> {
   const { text, source, path } = token;
   const users = new PeerUsers();

@@ -1,8 +1,8 @@
 /**
- * Who may talk to the API. Over the unix socket: whoever may open the file. Over TCP: a browser must not be led here by
- * a foreign page (DNS rebinding, cross-site requests), so Host must be one of our own names or a plain address, and
- * Origin, when sent, must be the same place. Then the request shows a token, or comes straight from a program that may
- * do without.
+ * Authorises API requests. Any client that can open the Unix socket is allowed. Over TCP, Host must
+ * be one of the node's names or an IP address, and Origin, if sent, must match Host; this blocks
+ * DNS rebinding and cross-site requests. The request must then carry a token or come directly from
+ * a trusted local program.
  */
 import { timingSafeEqual, createHash } from 'node:crypto';
 import { isIP } from 'node:net';
@@ -10,17 +10,20 @@ import type { FastifyRequest } from 'fastify';
 import { SkeinError } from '../../../errors.ts';
 
 export interface GuardInit {
-  /** '' = none asked for. */
+  /** The required token, or '' if none is required. */
   readonly token: string;
   /** Called for each request over TCP that passes authentication. */
   readonly onAuthenticated: (request: FastifyRequest) => void;
-  /** The connection was made by a program that needs no token. Asked only if there is none in the request. */
+  /**
+   * Returns whether the client is a program that needs no token. Called only if the request has no
+   * valid token.
+   */
   readonly isTrusted: (request: FastifyRequest) => Promise<boolean>;
-  /** Further host names by which this node may be called; addresses and localhost always may. */
+  /** Additional host names to accept. IP addresses and localhost are always accepted. */
   readonly allowedHosts: readonly string[];
-  /** The connection came in over the unix socket. */
+  /** Returns whether the request came over the Unix socket. */
   readonly isLocalSocket: (request: FastifyRequest) => boolean;
-  /** The request comes from a browser that has shown the token before. */
+  /** Returns whether the request has a valid session cookie. */
   readonly hasSession: (request: FastifyRequest) => Promise<boolean>;
   /** Paths that load balancers probe without a token. */
   readonly openPaths: ReadonlySet<string>;
@@ -31,7 +34,7 @@ export async function guard(request: FastifyRequest, init: GuardInit): Promise<v
   if (init.isLocalSocket(request)) return;
   const { host = '', origin } = request.headers;
   const name = hostName(host);
-  // Every browser says where it means to be. Probes that speak HTTP/1.0 do not.
+  // Browsers always send Host. HTTP/1.0 health probes may omit it.
   if (host !== '' && (name === undefined || !isAllowedHost(name, init.allowedHosts))) {
     throw new SkeinError(
       'UNAUTHORISED',
@@ -53,14 +56,14 @@ export async function guard(request: FastifyRequest, init: GuardInit): Promise<v
   )
     return;
   if (await isAdmitted(request, init)) return init.onAuthenticated(request);
-  // Anybody can read this response, so it must not contain a local path.
+  // This response is unauthenticated, so it must not contain a local path.
   throw new SkeinError('UNAUTHORISED', 'A bearer token is required: Authorization: Bearer …', {
     status: 401,
     hint: 'Ask the owner of the node for the token: it is in the file http.token beside the cluster key, unless the node was started with SKEIN_HTTP_TOKEN. The CLI reads it from SKEIN_HTTP_TOKEN, and needs no token for a local node of the same user.',
   });
 }
 
-/** Each way in stands for itself. */
+/** Returns whether the request is authenticated. Any one of the methods is sufficient. */
 export async function isAdmitted(request: FastifyRequest, init: GuardInit): Promise<boolean> {
   return (
     init.isLocalSocket(request) ||
@@ -71,14 +74,20 @@ export async function isAdmitted(request: FastifyRequest, init: GuardInit): Prom
   );
 }
 
-/** A proxy speaks for somebody else, whoever it runs as. */
+/**
+ * Returns whether the request came through a proxy. A proxy acts for other clients, so its own uid
+ * grants no trust.
+ */
 function isForwarded(headers: FastifyRequest['headers']): boolean {
   return Object.keys(headers).some((name) =>
     /^(?:forwarded|via|x-real-ip|x-forwarded-.*)$/.test(name),
   );
 }
 
-/** Host header without the port, lower case; undefined if it is none. */
+/**
+ * Returns the lower-case host name of a Host header without the port, or undefined if it is
+ * malformed.
+ */
 export function hostName(host: string | undefined): string | undefined {
   const match = /^(?:\[([0-9A-Fa-f:.]{2,45})\]|([A-Za-z0-9._-]{1,253}))(?::\d{1,5})?$/.exec(
     host ?? '',
@@ -86,7 +95,7 @@ export function hostName(host: string | undefined): string | undefined {
   return (match?.[1] ?? match?.[2])?.toLowerCase();
 }
 
-/** An address literal cannot be rebound to another machine, so only names have to be known. */
+/** IP addresses are always allowed, because DNS rebinding works only with names. */
 export function isAllowedHost(name: string, allowed: readonly string[]): boolean {
   return (
     isIP(name) !== 0 ||
@@ -109,7 +118,7 @@ function hasToken(header: string | undefined, token: string): boolean {
   return isToken(/^Bearer (.+)$/i.exec(header ?? '')?.[1] ?? '', token);
 }
 
-/** Takes the same time whatever is given. */
+/** Compares tokens in constant time. */
 export function isToken(given: string, token: string): boolean {
   const digest = (text: string): Buffer => createHash('sha256').update(text).digest();
   return timingSafeEqual(digest(given), digest(token));

@@ -1,6 +1,6 @@
 /**
- * Browsers that have shown the token: they can neither send it with a stream of events nor with a download, but send a cookie
- * with both. Sessions are in memory, so they end with the node.
+ * Cookie sessions for browsers, which cannot send a token with event streams or downloads. Sessions
+ * are held in memory and end when the node stops.
  */
 import { randomBytes } from 'node:crypto';
 import type { Socket } from 'node:net';
@@ -11,16 +11,16 @@ import { isToken } from './guard.ts';
 import { LOGIN_BODY_BYTES_MAX } from '../limits.ts';
 import { route, verbs } from '../server/route.ts';
 
-/** Half a day: whoever watches the machines of a working day logs in once. */
+/** A session lasts 12 hours, so one login covers a working day. */
 const SESSION_S = 12 * 3600;
 const SESSIONS_MAX = 1000;
-/** How long a link to log in is valid: until somebody has sent it, and no longer. */
+/** The lifetime of a login link, just long enough to pass it on. */
 const LINK_MS = 60_000;
 const LINKS_MAX = 100;
 
 interface Session {
   readonly until: number;
-  /** System user at the other end of a connection within this machine; undefined where that is not known. */
+  /** The uid of the local client that logged in, or undefined if unknown. */
   readonly user: number | undefined;
 }
 
@@ -28,16 +28,20 @@ export class Sessions {
   readonly #cookie: string;
   readonly #now: () => number;
   readonly #sessions = new Map<string, Session>();
-  /** Until when each link is valid. */
+  /** The expiry time of each login code. */
   readonly #links = new Map<string, number>();
 
-  /** @param node tells nodes on one host apart: a browser sends its cookies to all ports. @param now in ms. */
+  /**
+   * @param node The node ID, which makes the cookie name unique; browsers send cookies to every
+   * port of a host.
+   * @param now Returns the time in ms.
+   */
   constructor(node: string, now: () => number) {
     this.#cookie = `skein-${node.slice(-8)}`;
     this.#now = now;
   }
 
-  /** @returns what stands for the token once. */
+  /** Returns a new one-time login code. */
   newLink(): string {
     const login = randomBytes(24).toString('base64url');
     this.#links.set(login, this.#now() + LINK_MS);
@@ -52,7 +56,7 @@ export class Sessions {
     return until > this.#now();
   }
 
-  /** @returns the `Set-Cookie` header of a new session. */
+  /** Starts a session and returns its `Set-Cookie` header. */
   begin(user: number | undefined): string {
     const id = randomBytes(24).toString('base64url');
     this.#sessions.set(id, { until: this.#now() + SESSION_S * 1000, user });
@@ -62,8 +66,8 @@ export class Sessions {
   }
 
   /**
-   * A server of somebody else on this host may have been sent the cookie, too: so it counts only for the user who began the
-   * session.
+   * Returns whether `cookies` holds a valid session. Browsers also send the cookie to other users'
+   * servers on this host, so it is valid only for the uid that logged in.
    */
   holds(cookies: string | undefined, user: number | undefined): boolean {
     const id = (cookies ?? '')
@@ -80,10 +84,10 @@ export class Sessions {
 
 export interface SessionRouteInit {
   readonly sessions: Sessions;
-  /** '' = none is needed. */
+  /** The required token, or '' if none is required. */
   readonly token: string;
   readonly userOf: (socket: Socket) => Promise<number | undefined>;
-  /** Where the page can be had, the nearest first. */
+  /** Returns the URLs of the web UI, the local one first. */
   readonly pageUrls: () => readonly string[];
 }
 

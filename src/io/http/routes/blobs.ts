@@ -1,4 +1,7 @@
-/** Blobs: upload, fetch from whoever has it, download, list, verify, remove. What is listed and removed is this node's. */
+/**
+ * Routes to upload, fetch, download, list, verify and delete blobs. Listing and deleting apply only
+ * to this node.
+ */
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import * as z from 'zod';
 import { SkeinError } from '../../../errors.ts';
@@ -109,7 +112,7 @@ function uploadRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
   );
 }
 
-/** Two colons are one in the path. */
+/** In fastify paths, `::` is a literal colon. */
 function packRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
   route(
     app,
@@ -239,7 +242,7 @@ async function sendContent(
   reply: FastifyReply,
 ): Promise<FastifyReply> {
   const { cid } = checkedCid(name);
-  // The name says what the bytes are: whoever has them never needs to ask again.
+  // The CID identifies the content, so a cached copy is always valid.
   const tag = `"${cid}"`;
   reply.header('etag', tag).header('cache-control', 'private, no-cache');
   if (hasAlready(headers, tag)) return reply.code(304).send();
@@ -311,7 +314,10 @@ function oneBlobVerbs(app: FastifyInstance, blobs: NodeBlobs): void {
     );
 }
 
-/** Every other body has REQUEST_TIMEOUT_MS to come in whole: nobody can hold connections open with half a request. */
+/**
+ * Enforces request timeouts. An upload only has to make progress; any other body must arrive within
+ * REQUEST_TIMEOUT_MS, so that partial requests cannot hold connections open.
+ */
 export function acceptLongBodies(app: FastifyInstance): void {
   app.addHook('onRequest', async (request) => {
     const { raw } = request;

@@ -1,4 +1,4 @@
-/** Folders that runs keep for later ones, by key: those of all nodes that answer. */
+/** Routes to list and delete the dependency caches of all reachable nodes. */
 import type { FastifyInstance } from 'fastify';
 import * as z from 'zod';
 import { CACHE_KEY_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';

@@ -1,4 +1,4 @@
-/** The cluster: status, nodes, drain, health. */
+/** Routes for cluster status, nodes, draining and health checks. */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { SkeinError } from '../../../errors.ts';
 import type { ClusterStatus, NodeApi, NodeView, WriteOptions } from '../../../runtime/api.ts';
@@ -10,7 +10,7 @@ import { keyHeader, keyOf, withWarning } from '../server/writes.ts';
 
 const drainedSchema = view.nodeViewSchema.extend(warningShape).meta({ id: 'NodeDrained' });
 
-/** Answered without a token, so that load balancers and container engines can probe them. */
+/** These paths need no token, so that load balancers and container engines can probe them. */
 export const healthPaths: readonly string[] = [
   '/livez',
   '/readyz',
@@ -24,7 +24,7 @@ const DAMAGED_LOG = 'the log of this node is damaged; run `skein status` on the 
 
 interface ClusterRoutesInit {
   readonly api: NodeApi;
-  /** Where HTTP listens, known only after it does. */
+  /** Returns the URL of the HTTP server, which is known only once it listens. */
   readonly httpUrl: () => string;
   readonly joinCommands: () => readonly string[];
   /** Whether a request to a path that needs no token would pass authentication. */
@@ -169,7 +169,7 @@ function healthRoutes(
   app: FastifyInstance,
   { api, isAdmitted }: Pick<ClusterRoutesInit, 'api' | 'isAdmitted'>,
 ): void {
-  // An answer at all shows that the event loop turns.
+  // Any response proves that the event loop is running.
   route(
     app,
     'GET',
@@ -234,7 +234,10 @@ function readiness(cluster: ClusterStatus): Check[] {
   ];
 }
 
-/** By name, peer id, or a prefix or suffix of the peer id (its end is what people are shown) that fits one only. */
+/**
+ * Finds a node by name or ID, by a unique prefix of either, or by a unique suffix of the ID (the
+ * part that users see).
+ */
 function findNode(nodes: readonly NodeView[], wanted: string): NodeView {
   const exact = nodes.filter((node) => node.nodeId === wanted || node.name === wanted);
   const found =

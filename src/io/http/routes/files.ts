@@ -1,4 +1,4 @@
-/** All files that the modules of a run left, for whoever takes them home. */
+/** The route that downloads all artifacts of a run. */
 import type { FastifyInstance } from 'fastify';
 import type { NodeApi } from '../../../runtime/api.ts';
 import type { NodeBlobs } from '../../blobs/node-blobs.ts';
@@ -25,7 +25,7 @@ export function fileRoutes(app: FastifyInstance, api: NodeApi, blobs: NodeBlobs)
       const modules = await modulesCalled(run, wanted, async (name) =>
         api.moduleOf(run.runId, name),
       );
-      // What is unpacked stays together.
+      // A single root directory keeps the extracted files together.
       const root = `${folderName(run.name)}-${run.shortId}`;
       const folders = foldersOf(run.moduleList);
       return sendArchive(reply, blobs, root, async (signal) => {

@@ -1,23 +1,27 @@
 /**
- * Looks for text in all that a module printed, as it is seen on a terminal: colours within a word do not hide it, and what was
- * written over is not found. Bytes are looked at as one character each, and many at a time: that takes a tenth of the time.
+ * Searches a module's log as a terminal would show it: colour codes inside a word do not prevent a
+ * match, and overwritten text is not found. The log is searched as Latin-1 in large blocks, which
+ * is ten times faster.
  */
 import { lastWritten, withoutColours } from '../../../core/lib/seen-text.ts';
 import type { LogEvent, LogPosition } from '../../../runtime/api.ts';
 import { LOG_HITS_MAX } from '../limits.ts';
 
-/** Looked at together. Node.js keeps texts of more than a mebibyte outside its heap, so they cost no collection of garbage. */
+/**
+ * The size of a search block. Node.js stores strings over 1 MiB outside the heap, so they add no
+ * garbage collection work.
+ */
 const BLOCK_BYTES = 2 * 1024 * 1024;
-/** A longer line is looked at in parts, and what lies across two of them is not found. */
+/** Longer lines are searched in pieces, and a match that spans two pieces is missed. */
 const LINE_BYTES_MAX = 8 * 1024 * 1024;
 const NEWLINE = 0x0a;
 
 export interface LogHits {
-  /** All of them. */
+  /** The total number of matches. */
   readonly count: number;
-  /** Lines that have one or more. */
+  /** The number of lines with at least one match. */
   readonly lines: number;
-  /** Where the last of these lines begin. */
+  /** The start positions of the last LOG_HITS_MAX matching lines. */
   readonly places: readonly LogPosition[];
 }
 
@@ -36,7 +40,7 @@ class LogSearch {
   #count = 0;
   #lines = 0;
   #places: LogPosition[] = [];
-  /** Not looked at yet; the first of them begins a line. */
+  /** Data that has not been searched yet. It starts at the beginning of a line. */
   #pieces: Uint8Array[] = [];
   #bytes = 0;
   #wantedBytes = BLOCK_BYTES;
@@ -51,7 +55,7 @@ class LogSearch {
   }
 
   take({ fence, offset, next, bytes }: Extract<LogEvent, { type: 'output' }>): void {
-    // A mark stands for what was cut out, and is shorter than that.
+    // A truncation marker is shorter than the range of the log that it replaces.
     const isMark = next - offset !== bytes.byteLength;
     if (isMark) this.endLine();
     if (this.#bytes === 0) this.#at = { fence, offset };
@@ -61,7 +65,7 @@ class LogSearch {
     else if (this.#bytes >= this.#wantedBytes) this.#lookAtLines();
   }
 
-  /** What comes next is printed by another execution, or after a gap. */
+  /** Ends the current line, because the next data belongs to another execution or follows a gap. */
   endLine(): void {
     if (this.#bytes > 0) this.#look(Buffer.concat(this.#pieces).toString('latin1'));
     this.#rest(new Uint8Array(0));
@@ -82,7 +86,9 @@ class LogSearch {
     this.#wantedBytes = BLOCK_BYTES + this.#bytes;
   }
 
-  /** Whole lines. Both texts have the same ones, in other lengths. */
+  /**
+   * Searches complete lines. `printed` and `seen` have the same lines, but their lengths differ.
+   */
   #look(printed: string): void {
     const seen = withoutColours(lastWritten(printed));
     const { fence, offset } = this.#at;
@@ -106,7 +112,7 @@ class LogSearch {
   }
 }
 
-/** A character in upper and lower case, as the bytes of its UTF-8. */
+/** Returns a pattern that matches the UTF-8 bytes of a character in either case. */
 function eitherCase(character: string): string {
   const forms = new Set([character, character.toLowerCase(), character.toUpperCase()]);
   const bytes = Array.from(forms, (form) =>

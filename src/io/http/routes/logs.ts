@@ -1,4 +1,4 @@
-/** What modules printed: whole, as bytes, or followed as server-sent events; one module, or all of a run. */
+/** Routes for the log of a module or of a whole run, as plain text or as server-sent events. */
 import { isUtf8 } from 'node:buffer';
 import { Readable } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -20,7 +20,10 @@ import {
 import { logHitsSchema, type LogEventJson, type LogHitsJson } from '../views/events.ts';
 import { presentSummary } from '../views/runs.ts';
 
-/** Time for the last line of a text to leave before its connection is broken off. */
+/**
+ * The time allowed for the final line of a text response to be sent before the connection is
+ * aborted.
+ */
 const REASON_FLUSH_MS = 100;
 
 export interface LogRoutesInit {
@@ -46,7 +49,7 @@ export function logRoutes(app: FastifyInstance, { api, streams }: LogRoutesInit)
       const seen = positionOf(headers['Last-Event-ID']);
       const after = seen ?? positionOf(query.after);
       const before = positionOf(query.before);
-      // Whoever comes back has had the last lines.
+      // A client that reconnects has already received the tail.
       const tail = seen === undefined ? query.tail : undefined;
       const log = api.log(run, module, {
         follow: follow === 'true',
@@ -122,9 +125,9 @@ function wantsEvents({ headers }: FastifyRequest): boolean {
   return headers.accept?.includes('text/event-stream') === true;
 }
 
-/** `fence.offset`, as the ids of the events are. */
+/** Parses an event ID of the form `fence.offset`. */
 function positionOf(id = '0'): LogPosition | undefined {
-  // `0` is what readers say that have seen nothing.
+  // Clients that have not seen any event send `0`.
   if (id === '0') return undefined;
   const [fence = '', offset = ''] = id.split('.');
   return { fence: Number(fence), offset: Number(offset) };
@@ -134,7 +137,7 @@ async function* bytesOf(log: AsyncIterable<LogEvent>): AsyncGenerator<Uint8Array
   for await (const event of log) if (event.type === 'output') yield event.bytes;
 }
 
-/** An event of a stream. */
+/** A server-sent event. */
 interface Told {
   readonly name: string;
   readonly data: unknown;
@@ -158,7 +161,10 @@ async function* toldEvents(log: AsyncIterable<LogEvent>): AsyncGenerator<Told, v
   yield* held;
 }
 
-/** Readers of a whole run cannot resume, so the stream itself says why it ends early. */
+/**
+ * Ends the stream with a `problem` event if a log is unavailable, because clients of a whole run's
+ * log cannot resume to learn the reason.
+ */
 async function* withProblem(told: AsyncIterable<Told>): AsyncGenerator<Told, void, void> {
   try {
     yield* told;
@@ -168,7 +174,10 @@ async function* withProblem(told: AsyncIterable<Told>): AsyncGenerator<Told, voi
   }
 }
 
-/** Once a text has begun its status cannot change, so its last line says why it breaks off. */
+/**
+ * Appends the reason as a last line if a log is unavailable, because the status code has already
+ * been sent.
+ */
 async function* withReason(
   parts: AsyncIterable<Uint8Array | string>,
 ): AsyncGenerator<Uint8Array | string, void, void> {
@@ -183,7 +192,10 @@ async function* withReason(
   }
 }
 
-/** The first of them is there before the answer begins: so a run that nobody knows is a problem document, not a broken stream. */
+/**
+ * Reads the first item before the response starts, so that an error such as an unknown run becomes
+ * a problem document instead of a broken stream.
+ */
 async function begun<T>(items: AsyncGenerator<T, void, void>): Promise<Begun<T>> {
   let first: IteratorResult<T, void> | undefined = await items.next();
   const begunItems: Begun<T> = {
@@ -210,7 +222,7 @@ async function sendText(
   return reply.type('text/plain; charset=utf-8').header('cache-control', 'no-store').send(text);
 }
 
-/** The next event is asked for when the reader has taken the last ones: who reads slowly costs no memory. */
+/** Streams events with backpressure, so that a slow client uses no extra memory. */
 async function stream(
   reply: FastifyReply,
   streams: Set<EventStream>,
@@ -239,7 +251,8 @@ async function stream(
       events.send(name, data, id);
       await events.drained();
     }
-    // Also when the log cannot be read further: who follows asks again, from where it is, and then hears why.
+    // The stream also ends normally on an error. The client then resumes, and that request reports
+    // the error.
   })().then(
     () => events.end(),
     () => events.end(),

@@ -1,4 +1,4 @@
-/** `GET /metrics`, for Prometheus. What counts is loaded when it is asked for the first time. */
+/** `GET /metrics` for Prometheus. The collector is loaded on the first request. */
 import type { FastifyInstance } from 'fastify';
 import type { NodeMetrics } from '../../metrics/node-metrics.ts';
 import { route } from '../server/route.ts';

@@ -1,4 +1,4 @@
-/** The queue of the whole cluster: look at it, pause it, resume it. */
+/** Routes to inspect, pause and resume the cluster's queue. */
 import type { FastifyInstance } from 'fastify';
 import type { NodeApi } from '../../../runtime/api.ts';
 import {

@@ -1,4 +1,4 @@
-/** What a run was made of: the text of its pipeline, if that is kept, and the same run with other parameters. */
+/** Retrieves the pipeline file of a run, and rebuilds the run with different parameters. */
 import { runPolicy } from '../../../core/cell/spec/policy.ts';
 import type { Json, RunSpec } from '../../../core/cell/spec/types.ts';
 import { SkeinError } from '../../../errors.ts';
@@ -7,7 +7,7 @@ import { isFinalPhase } from '../../../runtime/node-api.ts';
 import type { NodeApi } from '../../../runtime/api.ts';
 import type { NodeBlobs } from '../../blobs/node-blobs.ts';
 
-/** @returns undefined for a run that a program made. */
+/** Returns the pipeline file of a run, or undefined if a program created the run. */
 export async function textOfRun(
   spec: RunSpec,
   blobs: NodeBlobs,
@@ -21,7 +21,10 @@ export async function textOfRun(
   return Buffer.concat(parts).toString('utf8');
 }
 
-/** @returns the body of a submission. @throws SkeinError RUN_LIVE, RUN_SPEC_GONE */
+/**
+ * Returns the request body that resubmits a run with different parameters.
+ * @throws SkeinError RUN_LIVE, RUN_SPEC_GONE
+ */
 export async function submissionAgain(
   api: NodeApi,
   blobs: NodeBlobs,

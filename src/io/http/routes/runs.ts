@@ -1,4 +1,4 @@
-/** Runs: list, look at, cancel, follow. */
+/** Routes to list, inspect, control and follow runs. */
 import type { FastifyInstance, FastifyReply } from 'fastify';
 import * as z from 'zod';
 import type { RunId } from '../../../core/lib/ids.ts';
@@ -39,14 +39,14 @@ const removedSchema = z.union([
 
 interface RunRoutesInit {
   readonly api: NodeApi;
-  /** A finished run as it would be with other parameters. */
+  /** Recompiles a finished run with different parameters. */
   readonly again: (
     run: string,
     params: Readonly<Record<string, Json>>,
   ) => Promise<RunSpec | EncodedSpec>;
-  /** Streams that are open now; ended when the server closes. */
+  /** The open event streams, which are ended when the server closes. */
   readonly streams: Set<EventStream>;
-  /** Where HTTP listens, known only after it does. */
+  /** Returns the URL of the HTTP server, which is known only once it listens. */
   readonly httpUrl: () => string;
 }
 
@@ -140,7 +140,7 @@ function runVerbs(app: FastifyInstance, { api, again }: RunRoutesInit): void {
   );
 }
 
-/** What more can be asked about a run, and about a module of it. */
+/** Registers the routes for details of a run and its modules. */
 function detailRoutes(app: FastifyInstance, api: NodeApi): void {
   route(
     app,
@@ -226,7 +226,10 @@ function detailRoutes(app: FastifyInstance, api: NodeApi): void {
   );
 }
 
-/** The header is what readers send when they reconnect; the query serves those that cannot set one. */
+/**
+ * Clients send `Last-Event-ID` when they reconnect. The `after` parameter is for clients that
+ * cannot set headers.
+ */
 function eventRoutes(app: FastifyInstance, api: NodeApi, streams: RunStreams): void {
   const events = {
     query: eventsQuerySchema,

@@ -1,4 +1,6 @@
-/** What runs were made of, and what their modules were told. */
+/**
+ * Routes for the specification and pipeline file of a run, and for the specification of a module.
+ */
 import type { FastifyInstance } from 'fastify';
 import { SOURCE_VARIABLE } from '../../../core/cell/spec/source.ts';
 import type { Json, RunSpec } from '../../../core/cell/spec/types.ts';
@@ -68,14 +70,17 @@ export function specRoutes(app: FastifyInstance, api: NodeApi, blobs: NodeBlobs)
       const [spec, view] = await Promise.all([api.spec(runId), api.moduleOf(runId, name)]);
       const found = spec.modules.find((module) => module.name === (view.item?.of ?? view.name))!;
       const told = presentTold(runId, spec, found, await valuesOf(api, runId, spec, view));
-      // It names the folder that the files beside the pipeline are put into.
+      // Hide the internal input that carries the pipeline's source files.
       const inputs = told.inputs.filter(({ variable }) => variable !== SOURCE_VARIABLE);
       return { ...told, module: view.name, inputs };
     },
   );
 }
 
-/** As its node works them out. @returns nothing where that is not possible yet, or needs the item of a list. */
+/**
+ * Evaluates a module's environment variables as its node does. Returns none if they cannot be
+ * evaluated yet, and omits those that depend on a `foreach` item.
+ */
 async function valuesOf(
   api: NodeApi,
   runId: string,
@@ -96,7 +101,7 @@ async function valuesOf(
       needs: outputs,
       run: { id: runId, name: spec.name },
     });
-    // Of an item only its node knew.
+    // Only the node that ran the module knows the value of `item`.
     const known = Object.entries(values).filter(([name]) => !/\$\{\{.*\bitem\b/.test(own[name]!));
     return Object.fromEntries(known);
   } catch {

@@ -1,4 +1,7 @@
-/** What may be long and is read elsewhere: runs that are submitted, and pipelines that are looked at before. */
+/**
+ * Routes to submit and validate pipelines. Their bodies can be large and may be parsed on another
+ * thread.
+ */
 import type { Readable } from 'node:stream';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { OfferedNode } from '../../../core/plan/explain/unplaceable.ts';
@@ -14,7 +17,7 @@ import { acceptedSchema } from '../views/runs.ts';
 import { SubmissionBodies } from '../server/submission-bodies.ts';
 import { keyHeader, keyOf } from '../server/writes.ts';
 
-/** @param body is gone after this. */
+/** @param body May be transferred to another thread, so the caller must not use it afterwards. */
 export type CheckPipeline = (
   body: Uint8Array<ArrayBuffer>,
   nodes: readonly OfferedNode[],
@@ -23,13 +26,16 @@ export type CheckPipeline = (
 interface SubmitRoutesInit {
   readonly api: NodeApi;
   readonly compile: CompileText;
-  /** Reads what would hold up this thread. @param body is gone after this. @default this thread does it */
+  /**
+   * Parses a submission that would block this thread, and takes ownership of `body`.
+   * @default parse on this thread
+   */
   readonly readElsewhere?: ((body: Uint8Array<ArrayBuffer>) => Promise<EncodedSpec>) | undefined;
   readonly check: CheckPipeline;
   readonly submissionBytesMax: number;
 }
 
-/** @param scope of their own, since their bodies are not read as others are. */
+/** @param scope A separate fastify scope, because these routes need their own body parser. */
 export function submitRoutes(scope: FastifyInstance, init: SubmitRoutesInit): void {
   const bodies = new SubmissionBodies(init.submissionBytesMax);
   scope.removeAllContentTypeParsers();
@@ -63,7 +69,7 @@ export function submitRoutes(scope: FastifyInstance, init: SubmitRoutesInit): vo
       return accepted(reply, submitted);
     },
   );
-  // Two colons are one in the path.
+  // In fastify paths, `::` is a literal colon.
   route(
     scope,
     'POST',
@@ -80,7 +86,9 @@ export function submitRoutes(scope: FastifyInstance, init: SubmitRoutesInit): vo
   );
 }
 
-/** Only what is looked at: it goes to another thread. */
+/**
+ * Returns only the node fields that validation needs, because they are copied to another thread.
+ */
 function offered(api: NodeApi): OfferedNode[] {
   return api
     .nodes()

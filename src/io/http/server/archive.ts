@@ -1,4 +1,4 @@
-/** Files of a run as one: a zip archive that is made as it is read, so that it takes no room on this machine. */
+/** Streams the files of a run as a zip archive, which is never stored on disk. */
 import { Readable } from 'node:stream';
 import type { FastifyReply } from 'fastify';
 import type { FilesRef, FileTree } from '../../../core/cell/spec/types.ts';
@@ -8,18 +8,22 @@ import { abortOf } from './abort-signal.ts';
 import { attachment } from './attachment.ts';
 import { zip, zipLength, type ZipEntry } from '../../zip.ts';
 
-/** Files that are fetched from other nodes while the ones before them are read. */
+/** The number of files that are prefetched from other nodes while earlier ones are streamed. */
 const AHEAD = 32;
 const FILE = 0o100000;
 const FOLDER = 0o040000;
 const nothing = new Uint8Array(0);
 
 export interface Archived extends Omit<ZipEntry, 'open'> {
-  /** A blob, or what is made here. */
+  /** The content: a blob, or bytes generated for the archive. */
   readonly from: { readonly cid: string } | { readonly bytes: Uint8Array };
 }
 
-/** @param name of the archive, without its end. @param list says what is in it. @throws SkeinError of what is not to be had */
+/**
+ * @param name The file name of the archive, without the extension.
+ * @param list Returns the entries.
+ * @throws SkeinError if a blob is unavailable.
+ */
 export async function sendArchive(
   reply: FastifyReply,
   blobs: NodeBlobs,
@@ -50,7 +54,7 @@ function archive(
     for (const [at, { from }] of files.slice(first, first + AHEAD).entries()) {
       if (!('cid' in from) || ahead.has(first + at)) continue;
       const fetching = blobs.fetch(from.cid, { signal });
-      // Said when it is its turn.
+      // The error is reported when this entry is opened.
       fetching.catch(() => undefined);
       ahead.set(first + at, fetching);
     }
@@ -71,12 +75,12 @@ function archive(
   };
 }
 
-/** Of what is made here. */
+/** Returns an archive entry for generated content. */
 export function ownFile(path: string, bytes: Uint8Array): Archived {
   return { path, size: bytes.byteLength, mode: FILE | 0o644, changed: new Date(), from: { bytes } };
 }
 
-/** What an output or a parameter consists of, below a folder. */
+/** Returns the archive entries for an output or a file parameter, under `folder`. */
 export async function filesBelow(
   folder: string,
   { kind, cid, name, size, marks, details }: FilesRef,
@@ -92,7 +96,8 @@ export async function filesBelow(
   const known = await blobs.tree(files, details.cid, signal);
   const marked = new Map(known.files.map((file) => [file.path, file]));
   return below(folder, {
-    // With what lies behind links, since not everything that unpacks an archive makes links.
+    // Symbolic links are stored as copies of their targets, because not every unzip tool creates
+    // links.
     files: files.map((file) => marked.get(file.path) ?? file),
     folders: known.folders.filter(({ link }) => link === undefined),
   });

@@ -1,8 +1,10 @@
-/** How a browser is told to save what it gets, and under which name, whatever signs that has (RFC 6266, RFC 8187). */
+/**
+ * Builds a `Content-Disposition` header for a file name with any characters (RFC 6266, RFC 8187).
+ */
 
-/** @param name '' = the browser's own choice. */
+/** @param name The file name, or '' to let the browser choose. */
 export function attachment(name: string): string {
-  // What a path is made of has no place in a name.
+  // A file name must not contain path separators.
   const plain = name.replaceAll(/[/\\]/g, '_');
   if (plain === '') return 'attachment';
   const ascii = plain.replaceAll(/[^ !#-$&-[\]-~]/g, '_');

@@ -1,13 +1,16 @@
-/** Requests for less than a whole file (RFC 9110, sections 13 and 14): what is there already, and what is missing of it. */
+/** Conditional and range requests (RFC 9110, sections 13 and 14). */
 import type { IncomingHttpHeaders } from 'node:http';
 
 export interface Part {
   readonly from: number;
-  /** The first byte behind it. */
+  /** The end offset, exclusive. */
   readonly to: number;
 }
 
-/** @param tag of what is there now, with its quotes. */
+/**
+ * Returns whether `If-None-Match` matches.
+ * @param tag The current ETag, with its quotes.
+ */
 export function hasAlready(headers: IncomingHttpHeaders, tag: string): boolean {
   const known = headers['if-none-match'];
   if (known === undefined) return false;
@@ -15,8 +18,9 @@ export function hasAlready(headers: IncomingHttpHeaders, tag: string): boolean {
 }
 
 /**
- * One part of a file: the first bytes, the last ones, or some between. @returns `whole` also where a program asks for several
- * parts, or for one of another file: it may always be given the whole one. `none`: the file ends before.
+ * Parses the `Range` header.
+ * @returns `whole` if there is no single valid range or `If-Range` does not match, because a full
+ * response is always allowed; `none` if the range is outside the file.
  */
 export function partOf(
   headers: IncomingHttpHeaders,

@@ -1,4 +1,6 @@
-/** Answers that may list 100,000 modules: written in slices, as fast as they are read. */
+/**
+ * Streams large JSON responses, which may list 100,000 modules, in slices and with backpressure.
+ */
 import { Readable } from 'node:stream';
 import type { FastifyReply } from 'fastify';
 import { jsonPieces } from '../../../core/lib/json-pieces.ts';
@@ -7,7 +9,7 @@ import { paced } from '../../pace.ts';
 
 const CHUNK_LENGTH = 64 * 1024;
 
-/** In chunks of some 64 KiB. */
+/** Yields `value` as JSON in chunks of about 64 KiB. */
 export async function* jsonChunks(value: unknown): AsyncGenerator<Buffer, void, void> {
   const slice = new Slice(STEPS_PER_SLICE);
   let text = '';

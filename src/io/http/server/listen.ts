@@ -1,4 +1,7 @@
-/** Binds the API: loopback TCP for browsers and programs, the unix socket of the data directory for the local user. */
+/**
+ * Binds the API to TCP (loopback by default) for browsers and programs, and to the data directory's
+ * Unix socket for the local user.
+ */
 import { createServer, type Server } from 'node:http';
 import type { Server as NetServer, Socket } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
@@ -22,17 +25,19 @@ export interface ListenInit extends Omit<
   readonly host: string;
   readonly port: PortOption;
   /**
-   * The unix socket: a path to bind, or a server that is bound already (the lock of the data directory). A bound server
-   * stays the caller's: closing HTTP only stops taking its connections.
+   * The Unix socket: a path to bind, or a server that is already bound (the data directory's lock).
+   * The caller keeps ownership of a bound server; closing HTTP only stops handling its connections.
    */
   readonly socket?: { readonly path: string } | { readonly server: NetServer };
 }
 
 export interface HttpListener {
-  /** `http://127.0.0.1:8080` */
+  /** For example, `http://127.0.0.1:8080`. */
   readonly url: string;
   readonly port: number;
-  /** Ends streams, lets open requests end for a moment, closes. Idempotent. */
+  /**
+   * Ends event streams, gives open requests a moment to finish, and closes the server. Idempotent.
+   */
   close(): Promise<void>;
 }
 
@@ -79,7 +84,10 @@ export async function listenHttp(init: ListenInit): Promise<HttpListener> {
   return { url, port, close: () => (closing ??= close()) };
 }
 
-/** A default port that is busy moves up; one that was asked for does not. */
+/**
+ * Binds the port. If a default port is in use the next ones are tried, but an explicit port is
+ * never changed.
+ */
 async function bindTcp(server: Server, host: string, wanted: PortOption): Promise<number> {
   const tries = wanted.fixed || wanted.port === 0 ? 1 : PORT_TRIES_MAX;
   for (let i = 0; i < tries; i++) {
@@ -144,7 +152,7 @@ function portOf(server: Server): number {
   return typeof address === 'object' && address !== null ? address.port : 0;
 }
 
-/** Where it listens on all addresses, those that other machines may know. */
+/** Returns the URLs that other hosts can use, if the server listens on all addresses. */
 function otherUrls(host: string, port: number): string[] {
   if (host !== '0.0.0.0' && host !== '::') return [];
   return Object.values(networkInterfaces())

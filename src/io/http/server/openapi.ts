@@ -1,4 +1,4 @@
-/** The API described for machines (OpenAPI 3.1), made of what the routes declare. */
+/** Builds the OpenAPI 3.1 document from the route declarations. */
 import * as z from 'zod';
 import type { DeclaredOperation, Operation } from './route.ts';
 import { CID_EXAMPLE } from './schemas.ts';
@@ -6,7 +6,7 @@ import { problemSchema } from '../views/common.ts';
 
 type Schema = Readonly<Record<string, unknown>>;
 
-/** What may stand for each parameter of a path. */
+/** The description and an example for each path parameter. */
 const pathParameters: Readonly<Record<string, Schema>> = {
   cid: { description: 'Content identifier of a blob', example: CID_EXAMPLE },
   key: { description: 'Key of a row', example: 'queue' },
@@ -108,7 +108,7 @@ function contentOf(
   return { 'application/json': { schema: schemaOf(what) } };
 }
 
-/** Named schemas become components, and references to them point there. */
+/** Converts a zod schema. Named schemas are added to `components` and replaced by references. */
 function jsonSchema(schema: z.ZodType, components: Map<string, Schema>): Schema {
   const made = z.toJSONSchema(schema, {
     io: 'input',

@@ -1,11 +1,14 @@
-/** RFC 9457 problem documents: every answer that is not a success has this form. */
+/** Converts errors to RFC 9457 problem documents, the format of every error response. */
 import { hintOf, unknownOutcomeHint } from '../../../error-hints.ts';
 import { SkeinError, errorCodes, isSkeinError, type ErrorCode } from '../../../errors.ts';
 import type { z } from 'zod';
 import { PROBLEMS_MAX } from '../limits.ts';
 
 interface ProblemPlace {
-  /** JSON path into the request, `$.spec.modules[3].needs`; or file:line:column of a pipeline. */
+  /**
+   * A JSON path into the request, such as `$.spec.modules[3].needs`, or file:line:column in a
+   * pipeline.
+   */
   readonly path: string;
   readonly message: string;
 }
@@ -15,7 +18,7 @@ export interface Problem {
   readonly title: string;
   readonly status: number;
   readonly detail: string;
-  /** Absent when Skein itself is at fault (status 500). */
+  /** Absent for internal errors (status 500). */
   readonly code?: ErrorCode;
   readonly hint?: string;
   readonly problems?: readonly unknown[];
@@ -52,7 +55,7 @@ const statuses: { readonly [code in ErrorCode]?: number } = {
   VERSION_MISMATCH: 503,
 };
 
-/** Seconds after which a 429 or 503 is worth another try. */
+/** The `Retry-After` value of 429 and 503 responses, in seconds. */
 export const RETRY_AFTER_S = 1;
 
 export function problemOf(error: unknown): Problem {
@@ -93,7 +96,7 @@ function hintFor({ code, data: { hint, requestKey } }: SkeinError): string {
   );
 }
 
-/** Errors that fastify itself throws while it reads a request. */
+/** Converts the errors that fastify throws while it reads a request. */
 function fastifyProblem(error: unknown): Problem | undefined {
   const { statusCode, message } = (error ?? {}) as { statusCode?: unknown; message?: unknown };
   if (typeof statusCode !== 'number' || statusCode < 400 || statusCode >= 500) return undefined;
@@ -101,7 +104,10 @@ function fastifyProblem(error: unknown): Problem | undefined {
   return skeinProblem(new SkeinError(code, String(message), { status: statusCode }));
 }
 
-/** @throws SkeinError REQUEST_INVALID that names every wrong place by its JSON path. */
+/**
+ * Validates `value`.
+ * @throws SkeinError REQUEST_INVALID with the JSON path of each invalid field.
+ */
 export function checked<T extends z.ZodType>(schema: T, value: unknown, what: string): z.output<T> {
   const result = schema.safeParse(value);
   if (result.success) return result.data;
@@ -115,7 +121,10 @@ export function checked<T extends z.ZodType>(schema: T, value: unknown, what: st
   );
 }
 
-/** Of a union that fits nowhere, the branch that got furthest says more than "Invalid input". */
+/**
+ * Flattens validation issues. For a failed union it reports the branch that matched deepest, which
+ * is more useful than "Invalid input".
+ */
 function placesOf(
   issues: readonly z.core.$ZodIssue[],
   prefix: readonly PropertyKey[] = [],

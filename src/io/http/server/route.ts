@@ -1,6 +1,6 @@
 /**
- * Routes that say what they take and give. What is declared where a route is registered checks its requests, and makes the
- * API document (`openapi.ts`).
+ * Declarative routes. Each declaration validates the route's requests and generates its part of the
+ * OpenAPI document (`openapi.ts`).
  */
 import type { Readable } from 'node:stream';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
@@ -14,34 +14,48 @@ export interface Operation {
   readonly description?: string;
   readonly query?: z.ZodObject;
   readonly headers?: Readonly<Record<string, z.ZodType>>;
-  /** What the request must bring: JSON that fits this schema, or the `bytes` of a file. */
+  /** The request body: JSON that matches this schema, or the `bytes` of a file. */
   readonly body?: z.ZodType | 'bytes';
-  /** The body is not parsed into values before the handler is called, since it may be long: the handler reads it in slices. */
+  /**
+   * Set if the body may be large, so the handler reads it itself instead of receiving it parsed.
+   */
   readonly readsBody?: true;
   readonly bodyBytesMax?: number;
-  /** The route answers without a token, also when the node asks for one elsewhere. */
+  /** Set if the route never requires a token. */
   readonly isOpen?: true;
-  /** What the route answers: JSON that fits this schema, a stream of `events`, the `bytes` of a file, `text`, or `nothing`. */
+  /**
+   * The response: JSON that matches this schema, a stream of `events`, the `bytes` of a file,
+   * `text`, or `nothing`.
+   */
   readonly answer: z.ZodType | 'events' | 'bytes' | 'text' | 'nothing';
-  /** HTTP status of the answer when all went well. @default 200 */
+  /**
+   * The HTTP status on success.
+   * @default 200
+   */
   readonly status?: number;
 }
 
-/** An operation with its address, as the API document lists it. */
+/** An operation with its method and path, as listed in the OpenAPI document. */
 export interface DeclaredOperation {
   readonly method: string;
-  /** The path as OpenAPI writes it: `/runs/{run}`. */
+  /** The path in OpenAPI syntax, such as `/runs/{run}`. */
   readonly path: string;
   readonly operation: Operation;
 }
 
 declare module 'fastify' {
   interface FastifyContextConfig {
-    /** The operations behind this route of fastify: one, or one for each verb, since `/runs/x:cancel` and `/runs/x:pause` are the same to it. */
+    /**
+     * The operations of this fastify route. There can be several, because fastify treats
+     * `/runs/x:cancel` and `/runs/x:pause` as one route.
+     */
     readonly operations?: readonly DeclaredOperation[];
-    /** The body is a file. It has only to go on coming, while others must be whole in time. */
+    /**
+     * Whether the body is a file, which only has to make progress instead of arriving within the
+     * request timeout.
+     */
     readonly longBody?: boolean;
-    /** As `isOpen` of the operation. */
+    /** Whether the route never requires a token. */
     readonly isOpen?: boolean;
   }
 }
@@ -52,7 +66,10 @@ type ParamsOf<P extends string> = P extends `${string}/:${infer Name}/${infer Re
     ? Name
     : never;
 
-/** What a handler gets: the parts of the request that its operation declares, checked. Others are undefined. */
+/**
+ * The validated parts of a request, as passed to a handler. Parts that the operation does not
+ * declare are undefined.
+ */
 export interface Given<O extends Operation, P extends string> {
   readonly params: { readonly [K in ParamsOf<P>]: string };
   readonly query: O extends { readonly query: infer Q extends z.ZodType } ? z.output<Q> : undefined;
@@ -74,7 +91,7 @@ type Handler<O extends Operation, P extends string> = (
 
 /**
  * Registers a route.
- * @param path as fastify writes it: `:name` is a parameter, and `::` stands for a colon.
+ * @param path In fastify syntax: `:name` is a parameter and `::` is a literal colon.
  */
 export function route<const P extends string, const O extends Operation>(
   app: FastifyInstance,
@@ -104,7 +121,11 @@ type AddVerb<P extends string> = <const O extends Operation>(
   handler: Handler<O, P>,
 ) => void;
 
-/** Registers `POST …/NAME:VERB`, for what is done with a thing (custom methods, as in Google's API guide). @returns what adds a verb. */
+/**
+ * Registers `POST …/NAME:VERB` for actions on a resource (the custom methods of Google's API design
+ * guide).
+ * @returns A function that adds one verb.
+ */
 export function verbs<const P extends string>(app: FastifyInstance, path: P): AddVerb<P> {
   const [, param = 'verb'] = /\/:([a-z]+)$/.exec(path) ?? [];
   const handlers = new Map<string, (request: FastifyRequest, reply: FastifyReply) => unknown>();
@@ -128,7 +149,10 @@ export function verbs<const P extends string>(app: FastifyInstance, path: P): Ad
   };
 }
 
-/** Takes `NAME:VERB` apart. An empty name is no error here: the handler, which looks for the name, says what is allowed. */
+/**
+ * Extracts the verb of `NAME:VERB`. An empty name is left for the handler to reject when it looks
+ * the name up.
+ */
 function splitVerb(target: string, known: readonly string[]): { readonly verb: string } {
   const colon = target.lastIndexOf(':');
   const verb = target.slice(colon + 1);
@@ -165,7 +189,10 @@ function handle<O extends Operation, P extends string>(
   return handler(given as unknown as Given<O, P>, reply);
 }
 
-/** Browsers that read an event stream send an empty `Last-Event-ID` while they have seen no event: that counts as none. */
+/**
+ * Validates a header. An empty `Last-Event-ID`, which browsers send before their first event,
+ * counts as absent.
+ */
 function headerOf(request: FastifyRequest, name: string, schema: z.ZodType): unknown {
   const value = request.headers[name.toLowerCase()];
   if (value === undefined || (value === '' && name === 'Last-Event-ID')) return undefined;

@@ -1,6 +1,6 @@
 /**
- * What requests may hold. Strict (unknown keys are errors) and bounded, so that nothing that passes here can be refused
- * by the wire codec or upset the reducer. The types of the core are the measure: a test compares both.
+ * Request schemas. They are bounded and reject unknown keys, so that valid requests are always
+ * acceptable to the wire codec and the reducer. A test checks that they match the core's types.
  */
 import * as z from 'zod';
 import {
@@ -89,7 +89,9 @@ const action = z.discriminatedUnion('type', [
 
 const priority = z.int().min(PRIORITY_MIN).max(PRIORITY_MAX);
 
-/** Also a folder in the work folder of the module. */
+/**
+ * The name of an input variable, which also names a directory in the module's working directory.
+ */
 const variable = key.regex(
   variablePattern,
   'must consist of letters, digits and _, and not start with a digit',
@@ -133,7 +135,7 @@ const moduleFiles = z.strictObject({
     .max(FILES_PER_MODULE_MAX),
 });
 
-/** The record, with what only a person's request has to keep to. */
+/** The module record, plus the stricter rules that apply only to client requests. */
 const moduleSpec = z.strictObject({
   ...fieldSchemas(moduleTemplate, json),
   name,
@@ -172,7 +174,7 @@ const rest = fieldSchemas(runRest, json) as {
 export const runSpecSchema = z
   .strictObject({
     name,
-    // The files beside the pipeline are among them.
+    // The pipeline's source directories are passed as extra parameters.
     params: record(json, pipeline.PARAMS_MAX + pipeline.SOURCE_FOLDERS_MAX),
     env,
     modules: z.array(moduleSpec).min(1).max(pipeline.PIPELINE_MODULES_MAX),
@@ -191,11 +193,11 @@ export const runSpecSchema = z
     description: 'A compiled run, which `skein run` creates from a pipeline file',
   });
 
-/** What documentation shows as the name of a blob. */
+/** The CID used in documentation examples. */
 export const CID_EXAMPLE = 'bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy';
 const textExample = { pipeline: 'modules: { hello: { run: echo hello } }' };
 
-/** A pipeline file whose text is all that there is. */
+/** A submission that consists only of the text of a pipeline file. */
 export const pipelineBodySchema = z
   .strictObject({
     pipeline: z.string().min(1).max(pipeline.PIPELINE_FILE_BYTES_MAX).meta({
@@ -481,7 +483,9 @@ export const readyQuerySchema = z.looseObject({
   verbose: z.string().optional().meta({ description: 'List the individual checks' }),
 });
 export const sequenceSchema = z.coerce.number().int().min(0).max(Number.MAX_SAFE_INTEGER);
-/** Quoted, as the draft of the IETF has it, or not: it is the same key. */
+/**
+ * An idempotency key. Quotes, which the IETF draft requires, are optional and not part of the key.
+ */
 export const requestKeySchema = z
   .string()
   .regex(/^("?)[A-Za-z0-9._:-]{1,128}\1$/, 'must be 1 to 128 letters, digits and . _ : -');
@@ -495,7 +499,7 @@ function record<T extends z.ZodType>(value: T, countMax: number): z.ZodRecord<z.
     );
 }
 
-/** Iterative, since a body of `[[[[…` must not overflow the stack. */
+/** Checks a JSON value iteratively, so that a body of `[[[[…` cannot overflow the stack. */
 function isJson(value: unknown, depthMax: number): boolean {
   let level: unknown[] = [value];
   for (let depth = 0; level.length > 0; depth++) {
@@ -521,7 +525,7 @@ interface GraphProblem {
   readonly message: string;
 }
 
-/** Positions out of range, names used twice, bundles that are not there, cycles. */
+/** Finds out-of-range dependencies, duplicate names, missing bundles and cycles. */
 function* graphProblems(spec: Pick<RunSpec, 'modules' | 'bundles'>): Generator<GraphProblem> {
   const names = new Map<string, number>();
   let edges = 0;

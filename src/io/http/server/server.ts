@@ -1,4 +1,7 @@
-/** The HTTP API as a fastify instance without sockets: tests call it by `inject()`, src/io/http/server/listen.ts binds it. */
+/**
+ * Builds the HTTP API as a fastify instance without sockets. listen.ts binds it, and tests call it
+ * with `inject()`.
+ */
 import type { Socket } from 'node:net';
 import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
 import * as z from 'zod';
@@ -37,35 +40,68 @@ export interface HttpInit {
   readonly api: NodeApi;
   readonly blobs: NodeBlobs;
   readonly observer: Observer;
-  /** Makes a run of a pipeline file sent as text. */
+  /** Compiles the text of a pipeline file into a run. */
   readonly compile: CompileText;
-  /** Reads submissions that would hold up this thread. @default this thread does it */
+  /**
+   * Parses submissions that would block this thread.
+   * @default parse on this thread
+   */
   readonly readElsewhere?: (body: Uint8Array<ArrayBuffer>) => Promise<EncodedSpec>;
-  /** Looks at pipelines that are not submitted. @default this thread does it */
+  /**
+   * Validates pipelines without submitting them.
+   * @default validate on this thread
+   */
   readonly check?: CheckPipeline;
-  /** Version of Skein, for the API document. */
+  /** The Skein version, for the OpenAPI document. */
   readonly version: string;
-  /** Bearer token for TCP; '' = none. @default '' */
+  /**
+   * The bearer token for TCP, or '' for none.
+   * @default ''
+   */
   readonly token?: string;
   /** Called with the connection of each TCP request that passes authentication. */
   readonly onAuthenticated?: (socket: Socket) => void;
-  /** Whether the program at the other end of a TCP connection needs no token. @default all need it */
+  /**
+   * Returns whether the client of a TCP connection needs no token.
+   * @default every client needs one
+   */
   readonly isTrusted?: (socket: Socket) => Promise<boolean>;
-  /** The system user at the other end, where that is known. @default it is not */
+  /**
+   * Returns the uid of the client, if known.
+   * @default always unknown
+   */
   readonly userOf?: (socket: Socket) => Promise<number | undefined>;
-  /** Names by which this node may be called in a Host header, beside addresses and localhost. @default [] */
+  /**
+   * Names to accept in the Host header, in addition to IP addresses and localhost.
+   * @default []
+   */
   readonly allowedHosts?: readonly string[];
   /** @default HTTP_BODY_BYTES_MAX, and SUBMISSION_BYTES_MAX for runs */
   readonly bodyBytesMax?: number;
-  /** Connections that came over the unix socket; filled by `listen`. @default none */
+  /**
+   * The connections that came over the Unix socket; `listenHttp` adds them.
+   * @default none
+   */
   readonly localSockets?: WeakSet<object>;
-  /** Where the files of the page are. @default beside the program */
+  /**
+   * The directory with the files of the web UI.
+   * @default beside the program
+   */
   readonly pageFolder?: string;
-  /** What to type on another machine, behind the key, the likeliest first. @default nothing */
+  /**
+   * Returns the commands that add a node, without the cluster key, best first.
+   * @default none
+   */
   readonly joinCommands?: () => readonly string[];
-  /** Where HTTP listens, for `status`. @default '' */
+  /**
+   * Returns the URL of the HTTP server, for the status response.
+   * @default ''
+   */
   readonly httpUrl?: () => string;
-  /** The same, and the addresses by which other machines reach it. @default none */
+  /**
+   * Returns the URLs of the web UI, including those for other hosts.
+   * @default none
+   */
   readonly pageUrls?: () => readonly string[];
 }
 
@@ -74,7 +110,7 @@ export function buildServer(init: HttpInit): FastifyInstance {
     bodyLimit: init.bodyBytesMax ?? HTTP_BODY_BYTES_MAX,
     forceCloseConnections: true,
     exposeHeadRoutes: false,
-    // Routes are checked with zod. Left to itself, fastify loads two compilers of JSON schemas that nobody would ask.
+    // Routes are validated with zod, so stop fastify from loading its two JSON schema compilers.
     schemaController: {
       compilersFactory: { buildValidator: noJsonSchemas, buildSerializer: noJsonSchemas },
     },
@@ -160,7 +196,10 @@ function documentRoute(app: FastifyInstance, version: string, served: Served): v
   );
 }
 
-/** `curl -X POST -H 'content-type: application/json'` without a body is what people type for a verb. */
+/**
+ * Accepts an empty JSON body, because users often run `curl -X POST -H 'content-type:
+ * application/json'` without one.
+ */
 function acceptEmptyJson(app: FastifyInstance): void {
   const parse = app.getDefaultJsonParser('error', 'error');
   app.removeContentTypeParser(['application/json', 'text/plain']);
@@ -172,7 +211,9 @@ function acceptEmptyJson(app: FastifyInstance): void {
   });
 }
 
-/** The parser's own message says where the text stops making sense. */
+/**
+ * Parses the text again, because the message of `JSON.parse` includes the position of the error.
+ */
 function invalidJson(text: string, fallback: Error): SkeinError {
   let message = fallback.message;
   try {
@@ -189,9 +230,9 @@ interface Route {
 }
 
 interface Served {
-  /** So that a wrong method can be told from a wrong path. */
+  /** All routes, used to distinguish a wrong method (405) from a wrong path (404). */
   readonly routes: readonly Route[];
-  /** For the API document, whole when the server is ready. */
+  /** The operations for the OpenAPI document. The list is complete once the server is ready. */
   readonly operations: readonly DeclaredOperation[];
 }
 

@@ -1,10 +1,16 @@
-/** A node that is cut off answers with what it last knew, and says how old that is. */
+/** A partitioned node serves its last known state and reports the age of that state. */
 import type { FastifyReply } from 'fastify';
 
-/** Age of what the answer tells, ms; missing while the node hears a majority. */
+/**
+ * The age of the response data in ms. The header is absent while the node is in contact with a
+ * quorum.
+ */
 export const STALENESS_HEADER = 'x-skein-staleness';
 
-/** @param asOf wall ms; undefined = of now */
+/**
+ * Sets the staleness header.
+ * @param asOf The wall-clock time of the data in ms, or undefined if it is current.
+ */
 export function tellAge(reply: FastifyReply, asOf: number | undefined): void {
   if (asOf !== undefined) reply.header(STALENESS_HEADER, String(Math.max(0, Date.now() - asOf)));
 }

@@ -39,8 +39,9 @@ export class SubmissionBodies {
   }
 
   /**
-   * @param length is the declared size of the body, or NaN if there is none.
-   * @param use receives the body in an array of its own, which it may transfer to a thread.
+   * Buffers a body and passes it to `use`.
+   * @param length The declared size of the body, or NaN if there is none.
+   * @param use Receives the body in an array of its own, which it may transfer to a thread.
    * @throws SkeinError REQUEST_TOO_LARGE, LIMIT_EXCEEDED, REQUEST_INVALID
    */
   async receive<T>(

@@ -1,6 +1,6 @@
 /**
- * The page of the node. Its files are a closed list, read when the first of them is asked for: no path of a request ever names a
- * file.
+ * Serves the web UI. Only files from a fixed list are served, so a request path can never name an
+ * arbitrary file.
  */
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
@@ -10,7 +10,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { SkeinError } from '../../../errors.ts';
 import { webFolder } from '../../../programs.ts';
 
-/** Views of the page: each is an address of its own, and all are the same document. */
+/** The paths of the web UI's views, which all serve the same document. */
 const views = [
   '/',
   '/api',
@@ -22,7 +22,10 @@ const views = [
   '/simulator',
 ] as const;
 
-/** Nothing that a module printed, named or left can become a program, and no other host is ever asked. */
+/**
+ * The content security policy. Module logs, names and artifacts cannot run as scripts, and no other
+ * host is contacted.
+ */
 const POLICY = [
   "default-src 'none'",
   "script-src 'self'",
@@ -33,7 +36,7 @@ const POLICY = [
   "form-action 'none'",
   "frame-ancestors 'none'",
   "require-trusted-types-for 'script'",
-  // Vouches for the program of the simulator (src/web/simulator.ts).
+  // The Trusted Types policy that allows loading the simulator's worker script.
   'trusted-types skein',
 ].join('; ');
 
@@ -43,13 +46,19 @@ const types: Readonly<Record<string, string>> = {
   '.css': 'text/css; charset=utf-8',
 };
 
-/** Smaller first; all browsers take the last one, and most take the first only within the machine or with TLS. */
+/**
+ * The encodings, smallest first. All browsers accept gzip, but most accept Brotli only on localhost
+ * or over TLS.
+ */
 const encodings = [
   ['br', '.br'],
   ['gzip', '.gz'],
 ] as const;
 
-/** No token is needed: the page is the same everywhere, and asks for one itself. It is no part of the API. */
+/**
+ * The web UI's files need no token: they are the same on every node, and the UI prompts for the
+ * token. They are not part of the API.
+ */
 const open = { config: { isOpen: true, operations: [] } } as const;
 
 function missing(name: string, hint: string): SkeinError {
@@ -60,19 +69,27 @@ function missing(name: string, hint: string): SkeinError {
   );
 }
 
-/** Large files lie in the package compressed only. */
+/**
+ * Reads a file. Large files are shipped only in compressed form, so they may need decompressing.
+ */
 function bytesOf(file: string, suffix: string): Promise<Buffer> {
   const bytes = readFile(`${file}${suffix}`);
   return suffix === '' ? bytes.catch(() => readFile(`${file}.gz`).then(promisify(gunzip))) : bytes;
 }
 
-/** Parts of the program that a run needs for what its address says (src/web/run/run.tsx): word of the query, beginning of the file. */
+/**
+ * The script chunks to preload for a run's URL (see src/web/run/run.tsx), as pairs of query
+ * parameter and file name prefix.
+ */
 const runParts = [
   ['view', 'pictures-'],
   ['module', 'module-panel-'],
 ] as const;
 
-/** The browser asks for the modules of a run (`paths.table` in src/web/api/api.ts) while it still loads the program that shows them. */
+/**
+ * Returns a `Link` header that makes the browser fetch the run's table (`paths.table` in
+ * src/web/api/api.ts) while it is still loading the scripts.
+ */
 function askedAhead(run: string, url: string, names: ReadonlySet<string>): string {
   const query = new URLSearchParams(url.split('?')[1]);
   const table = `/api/v1/runs/${encodeURIComponent(run)}/table`;
@@ -85,7 +102,10 @@ function askedAhead(run: string, url: string, names: ReadonlySet<string>): strin
   ].join(', ');
 }
 
-/** @param isAdmitted to the API. @default nobody is */
+/**
+ * @param isAdmitted Returns whether a request is authenticated for the API.
+ * @default never
+ */
 export function pageRoutes(
   app: FastifyInstance,
   folder = webFolder,
@@ -98,7 +118,10 @@ export function pageRoutes(
     );
   let names = listed();
   const files = new Map<string, Promise<Buffer>>();
-  /** When the package was updated beneath the node, loading the page again shows the new one. */
+  /**
+   * Clears the caches, so that a reload shows the new web UI after the package was updated under a
+   * running node.
+   */
   const forget = (): void => {
     files.clear();
     names = listed();
@@ -109,7 +132,7 @@ export function pageRoutes(
     reply: FastifyReply,
   ): Promise<FastifyReply> => {
     if (!(await names).has(name)) {
-      // It may be new, or was looked for in the middle of an update.
+      // The file may be new, or the list may have been read during an update.
       forget();
       throw missing(name, 'In a source checkout, run `npm run build` to build the web UI.');
     }
@@ -133,14 +156,15 @@ export function pageRoutes(
       open,
       async (request, reply) => {
         const { target } = request.params;
-        // Who has to log in first would be shown the refusal after it.
+        // Preload only for authenticated clients. Otherwise the UI would use the preloaded 401
+        // response after login.
         if (target !== undefined && (await isAdmitted(request)))
           reply.header('link', askedAhead(target, request.url, await names));
         return send('index.html', request, reply.header('content-security-policy', POLICY));
       },
     );
   app.get<{ readonly Params: { readonly name: string } }>('/page/:name', open, (request, reply) =>
-    // The name holds a hash of the content.
+    // The file name contains a content hash, so the response can be cached forever.
     send(
       request.params.name,
       request,

@@ -1,4 +1,4 @@
-/** What the routes of writes share: the request key, and the warning during a partition. */
+/** Helpers for routes that write: the idempotency key and the partition warning. */
 import type { NodeApi, WriteOptions } from '../../../runtime/api.ts';
 import { requestKeySchema } from './schemas.ts';
 import type { WarningJson } from '../views/common.ts';

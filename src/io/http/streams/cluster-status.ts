@@ -1,6 +1,6 @@
 /**
- * How the cluster stands now, for whoever follows it: told at once, and again when it has changed. It is worked out once for
- * all readers, so that ten pages that watch cost no more than one.
+ * Sends the cluster status to event stream clients, on connection and after every change. It is
+ * computed once for all clients, so ten clients cost no more than one.
  */
 import type { NodeApi } from '../../../runtime/api.ts';
 import {
@@ -12,11 +12,11 @@ import {
 } from '../views/cluster.ts';
 import type { EventStream } from './event-stream.ts';
 
-/** People see a change within this time, besides what its cause takes to be noticed. */
+/** The interval between checks for changes. */
 const LOOK_MS = 250;
-/** Who hears nothing for longer than this knows that the node does not answer. */
+/** The heartbeat interval. A longer silence shows a client that the node is not responding. */
 const ALIVE_MS = 1000;
-/** A reader that is so far behind is told later. */
+/** Updates are deferred for a client with more unsent bytes than this. */
 const BEHIND_BYTES = 256 * 1024;
 
 const ALIVE = Buffer.from(': alive\n\n');
@@ -24,20 +24,20 @@ const ALIVE = Buffer.from(': alive\n\n');
 export class Standing {
   readonly #api: NodeApi;
   readonly #httpUrl: () => string;
-  /** Readers, and whether they have been told all of it. */
+  /** The clients, and whether each one is up to date. */
   readonly #readers = new Map<EventStream, boolean>();
   #timer: NodeJS.Timeout | undefined;
   #status = '';
   #nodes = new Map<string, string>();
   #toldAt = 0;
 
-  /** @param httpUrl as for `presentStatus`. */
+  /** @param httpUrl Returns the URL to pass to `presentStatus`. */
   constructor(api: NodeApi, httpUrl: () => string) {
     this.#api = api;
     this.#httpUrl = httpUrl;
   }
 
-  /** @returns ends it. */
+  /** Subscribes a stream and returns a function that unsubscribes it. */
   follow(stream: EventStream): () => void {
     this.#readers.set(stream, false);
     this.#timer ??= setInterval(() => this.#look(), LOOK_MS).unref();
@@ -84,7 +84,10 @@ function eventText(type: string, data: unknown): string {
   return `event: ${type}\ndata: ${JSON.stringify(data)}\n\n`;
 }
 
-/** What somebody would see change: not how far the log is, nor for how long a trouble has lasted. */
+/**
+ * Returns a fingerprint of the status that ignores constantly changing fields: log indexes and
+ * durations.
+ */
 function seenOf({ commitIndex: _commit, appliedIndex: _applied, ...status }: StatusJson): string {
   return JSON.stringify(status, withoutAges);
 }

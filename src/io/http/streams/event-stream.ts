@@ -1,4 +1,4 @@
-/** Server-sent events: one bounded stream to one reader. */
+/** A stream of server-sent events to one client, with a bounded buffer. */
 import type { ServerResponse } from 'node:http';
 import { paced } from '../../pace.ts';
 import {
@@ -8,30 +8,37 @@ import {
   SSE_TOTAL_BYTES_MAX,
 } from '../limits.ts';
 
-/** A stream with less unsent than this is not worth counting all of them. */
+/** The total of all streams is checked only when this stream has more unsent bytes than this. */
 const UNCOUNTED_BYTES = 256 * 1024;
 
-/** Bytes that the system is handed in one step (`Slice`). */
+/** The number of written bytes that count as one step of a `Slice`. */
 const WRITTEN_PER_STEP = 128;
 
-/** With less unsent than this the next event may be made. */
+/** Producers may continue while at most this many bytes are unsent. */
 const UNDRAINED_BYTES = 256 * 1024;
 
 type StreamEnd = 'ended' | 'gone' | 'slow';
 
 export interface EventStreamInit {
   readonly response: ServerResponse;
-  /** Called once when the stream is over, whoever ended it. */
+  /** Called once when the stream closes, for any reason. */
   readonly onClose: (reason: StreamEnd) => void;
   /** @default SSE_HEARTBEAT_MS */
   readonly heartbeatMs?: number;
   /** @default SSE_BUFFER_BYTES_MAX */
   readonly bufferBytesMax?: number;
-  /** Unsent bytes of all streams, this one included; over SSE_TOTAL_BYTES_MAX the one that grows is cut off. @default none counted */
+  /**
+   * Returns the unsent bytes of all streams, including this one. Above SSE_TOTAL_BYTES_MAX, the
+   * stream that is growing is disconnected.
+   * @default no total limit
+   */
   readonly totalUnsentBytes?: () => number;
 }
 
-/** Takes over the response: the head is sent at once, so that the reader knows it is connected. */
+/**
+ * Takes over the response and sends the headers at once, so that the client sees that it is
+ * connected.
+ */
 export function openEventStream(init: EventStreamInit): EventStream {
   const { response } = init;
   response.writeHead(200, {
@@ -49,7 +56,7 @@ export class EventStream {
   readonly #heartbeat: NodeJS.Timeout;
   #isOpen = true;
   #isWithinEvent = false;
-  /** Bytes that were written, and how many of them the reader had taken at the last heartbeat. */
+  /** The bytes written so far, and the bytes that the client had read at the last heartbeat. */
   #given = 0;
   #taken = 0;
 
@@ -64,21 +71,21 @@ export class EventStream {
     if (this.#response.req?.method === 'HEAD') setImmediate(() => this.#close('ended'));
   }
 
-  /** @param id what a reader sends back as `Last-Event-ID` to go on after this event. */
+  /** @param id The value that a client sends as `Last-Event-ID` to resume after this event. */
   send(event: string, data: unknown, id?: number | string): void {
     this.#write(
       `${id === undefined ? '' : `id: ${id}\n`}event: ${event}\ndata: ${JSON.stringify(data)}\n\n`,
     );
   }
 
-  /** Whole events, as text that is made already; resolves when there may be more. */
+  /** Sends complete, already serialised events. Resolves when the stream can take more. */
   async sendText(text: Buffer): Promise<void> {
     await paced(text.byteLength / WRITTEN_PER_STEP);
     this.#write(text);
     await this.drained();
   }
 
-  /** One event whose data is long: piece by piece, as the reader takes them. */
+  /** Sends one large event in pieces, with backpressure. */
   async sendPieces(event: string, data: readonly Buffer[]): Promise<void> {
     this.#isWithinEvent = true;
     this.#write(`event: ${event}\ndata: `);
@@ -90,17 +97,20 @@ export class EventStream {
     this.#isWithinEvent = false;
   }
 
-  /** Ends it at once: the reader is too slow. */
+  /** Disconnects a client that is too slow. */
   cut(): void {
     this.#close('slow');
   }
 
-  /** Ends the stream after what was sent. */
+  /** Ends the stream after the buffered data has been sent. */
   end(): void {
     this.#close('ended');
   }
 
-  /** Resolves when the reader has taken all that was sent, at once if little is left of it, or when it is gone. */
+  /**
+   * Resolves when the buffer has drained or the client has disconnected, or at once if little is
+   * buffered.
+   */
   async drained(): Promise<void> {
     const response = this.#response;
     if (response.writableLength <= UNDRAINED_BYTES || response.destroyed) return;
@@ -113,12 +123,15 @@ export class EventStream {
     });
   }
 
-  /** Bytes that the reader has not taken yet. */
+  /** Returns the number of buffered bytes that the client has not read yet. */
   unsentBytes(): number {
     return this.#response.writableLength;
   }
 
-  /** A reader that took nothing since the last time, though something waits for it, is given up. */
+  /**
+   * Sends a heartbeat, or disconnects a client that has pending data but has read nothing since the
+   * last one.
+   */
   #beat(): void {
     const taken = this.#given - this.unsentBytes();
     const isStuck = this.unsentBytes() > 0 && taken === this.#taken;
@@ -127,7 +140,10 @@ export class EventStream {
     else if (!this.#isWithinEvent) this.#write(': alive\n\n');
   }
 
-  /** What comes at once (the past of a run, a whole run) may wait in memory, but not without bound. */
+  /**
+   * Writes to the buffer. A burst, such as a run's history, may wait in memory, but only up to the
+   * limits.
+   */
   #write(text: string | Buffer): void {
     if (!this.#isOpen) return;
     this.#given += Buffer.byteLength(text);

@@ -1,4 +1,7 @@
-/** Events as text, made once for all who read them, and kept while one of them has not been sent it. */
+/**
+ * Serialises each batch of events once for all clients, and tracks the memory held for clients that
+ * have not received it yet.
+ */
 import type { ClusterEvent, RunEvent } from '../../../runtime/api.ts';
 
 import { presentClusterEvent, presentEvent } from '../views/events.ts';
@@ -7,16 +10,16 @@ export type Events = readonly (RunEvent | ClusterEvent)[];
 
 export interface EventText {
   readonly bytes: Buffer;
-  /** Readers that it waits for. */
+  /** The number of clients that have not received this text yet. */
   readers: number;
 }
 
 export class EventTexts {
   readonly #texts = new WeakMap<Events, EventText>();
-  /** Of all texts that somebody waits for. */
+  /** The total size of the texts that some client has not received yet. */
   heldBytes = 0;
 
-  /** For one more reader, until `sent`. */
+  /** Returns the serialised events and holds a reference until `sent` is called. */
   take(events: Events): EventText {
     let text = this.#texts.get(events);
     if (text === undefined) {

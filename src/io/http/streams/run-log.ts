@@ -1,10 +1,13 @@
-/** What all modules of a run print, in one: those that have ended one after the other, as they began; those that run as they print. */
+/**
+ * Merges the logs of all modules of a run. Finished modules appear one after another in start
+ * order, and running modules are interleaved.
+ */
 import { StringDecoder } from 'node:string_decoder';
 import type { LogEvent, ModuleView, NodeApi, RunEvent } from '../../../runtime/api.ts';
 import { isFinalPhase } from '../../../runtime/node-api.ts';
 import { RUN_LOG_READERS_MAX } from '../limits.ts';
 
-/** An event of one of them. */
+/** A log event together with its module. */
 export interface RunLogEvent {
   readonly module: string;
   readonly event: LogEvent;
@@ -12,7 +15,7 @@ export interface RunLogEvent {
 
 export interface RunLogOptions {
   readonly follow: boolean;
-  /** Of what each has printed already only the last lines. */
+  /** Start with only the last N lines of each module. */
   readonly tail?: number;
   readonly signal: AbortSignal;
 }
@@ -34,7 +37,7 @@ export async function* runLog(
     for (const event of events) if (hasLog(event)) readers.add(event.module);
   });
   const ended = api.wait(runId, options.signal).then(
-    // Of some no event may have been heard.
+    // Events may have been missed for some modules, so add them all at the end.
     (view) => readers.finish(printing(view.moduleList)),
     (error: unknown) => readers.fail(error),
   );
@@ -47,7 +50,10 @@ export async function* runLog(
   }
 }
 
-/** A module with `foreach` prints nothing: its items do. */
+/**
+ * Returns whether the event shows that a module has a log. A `foreach` module has none; its items
+ * do.
+ */
 function hasLog({ type, module, phase, printed, attempt, items }: RunEvent): boolean {
   const begun = phase === 'running' || phase === 'claimed' || printed || attempt > 1;
   return type === 'module' && module !== '' && items === null && begun;
@@ -73,7 +79,7 @@ interface Offered {
   readonly taken: () => void;
 }
 
-/** A bounded number of modules at a time, each no further than the reader takes. */
+/** Reads a bounded number of module logs concurrently, with backpressure. */
 class Readers {
   readonly #read: (module: string) => AsyncIterable<LogEvent>;
   readonly #known = new Set<string>();
@@ -107,7 +113,7 @@ class Readers {
     this.#wake();
   }
 
-  /** Nobody takes any more. */
+  /** Stops reading because the consumer is gone. */
   stop(): void {
     this.#isStopped = true;
     this.#waiting.length = 0;
@@ -154,11 +160,11 @@ class Readers {
 
 interface OpenLine {
   readonly decoder: StringDecoder;
-  /** So far. */
+  /** The incomplete line so far. */
   text: string;
 }
 
-/** As text: whole lines, each behind the name of its module. */
+/** Converts log events to complete lines, each prefixed with its module's name. */
 export async function* namedLines(
   events: AsyncIterable<RunLogEvent>,
 ): AsyncGenerator<string, void, void> {
@@ -180,7 +186,7 @@ export async function* namedLines(
   }
 }
 
-/** A longer one is given in parts. */
+/** Longer lines are split. */
 const LINE_LENGTH_MAX = 64 * 1024;
 
 function named(module: string, text: string): string {

@@ -1,7 +1,7 @@
 /**
- * Who follows runs over HTTP. However many there are, each event is written out once, and so is the run at its end; each reader
- * gets the next text when it has taken the last ones, and who stays too far behind is cut off: it comes back with the id of its
- * last event, and is told the rest.
+ * Streams run events over HTTP. Each event, and the final state of a run, is serialised once for
+ * all clients. Clients are served with backpressure. A client that falls too far behind is
+ * disconnected, and can resume from the ID of its last event.
  */
 import type { FastifyReply } from 'fastify';
 import { isSkeinError, SkeinError } from '../../../errors.ts';
@@ -14,9 +14,12 @@ import { SSE_BUFFER_BYTES_MAX, SSE_STREAMS_MAX, SSE_TOTAL_BYTES_MAX } from '../l
 import { presentSummary, shownRun } from '../views/runs.ts';
 import type { Standing } from './cluster-status.ts';
 
-/** So long after the last event it is asked whether the run has ended: the event may have been the reader's last one. */
+/**
+ * After this long without events, the stream checks whether the run has finished, because the
+ * client may have resumed after the last event.
+ */
 const QUIET_MS = 5000;
-/** The text of a run that has ended serves all who followed it. */
+/** How long the serialised final state of a run is cached for its other clients. */
 const FINAL_KEPT_MS = 5000;
 
 export class RunStreams {
@@ -27,7 +30,7 @@ export class RunStreams {
 
   readonly #standing: Standing;
 
-  /** @param streams all that are open at this node. */
+  /** @param streams All open event streams of this node. */
   constructor(api: NodeApi, streams: Set<EventStream>, standing: Standing) {
     this.#api = api;
     this.#streams = streams;
@@ -35,8 +38,11 @@ export class RunStreams {
   }
 
   /**
-   * The events of one run until it is final, then a `final` event with the whole run; or of all for ever.
-   * @param runId '' = all. @param final how much of the run the last event tells. @throws SkeinError LIMIT_EXCEEDED
+   * Streams the events of one run and ends with a `final` event, or streams the events of all runs
+   * indefinitely.
+   * @param runId The run, or '' for all runs.
+   * @param final How much of the run the `final` event contains.
+   * @throws SkeinError LIMIT_EXCEEDED
    */
   follow(
     reply: FastifyReply,
@@ -51,7 +57,10 @@ export class RunStreams {
     this.#begin(stream, backlog, unwatch, runId, final);
   }
 
-  /** The events of all runs and of the cluster, and how it stands. @throws SkeinError LIMIT_EXCEEDED */
+  /**
+   * Streams the events of all runs, cluster events and status updates.
+   * @throws SkeinError LIMIT_EXCEEDED
+   */
   followAll(reply: FastifyReply, after: number | undefined): void {
     this.#refuseMore();
     reply.hijack();
@@ -127,7 +136,7 @@ export class RunStreams {
 
   async #isFinal(runId: string): Promise<boolean> {
     try {
-      // The leader may have told of the end before this node's own copy knows it.
+      // The leader may have reported the end before this node's replica has applied it.
       const local = await this.#api.summary(runId);
       return isFinalPhase(local.phase);
     } catch (error) {
@@ -157,11 +166,11 @@ export class RunStreams {
 
 interface Waiting {
   readonly text: EventText;
-  /** Its last event is the end of a run. */
+  /** Whether the last event of the batch ends a run. */
   readonly isEnd: boolean;
 }
 
-/** What one reader has not been sent yet. */
+/** The events that have not been sent to one client yet. */
 class Backlog {
   readonly #texts: EventTexts;
   readonly #tooMuch: () => void;
@@ -190,7 +199,10 @@ class Backlog {
     this.#wake();
   }
 
-  /** @returns undefined when that was all so far, or nothing has come for a while. */
+  /**
+   * Returns the next batch, or undefined if the client has caught up or nothing arrived for
+   * QUIET_MS.
+   */
   async next(): Promise<Waiting | undefined> {
     if (this.#waiting.length === 0 && !this.#caughtUp && !this.ended)
       await new Promise<void>((resolve) => {

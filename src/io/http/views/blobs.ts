@@ -1,4 +1,4 @@
-/** What answers tell of the files that nodes keep. */
+/** Response schemas for blobs. */
 import * as z from 'zod';
 import type { SweepReport } from '../../../runtime/blobs/housekeeper.ts';
 import type { StoredBlob } from '../../../ports/blobs.ts';

@@ -1,4 +1,4 @@
-/** What answers tell of the cluster and its nodes. */
+/** Response schemas for the cluster and its nodes. */
 import * as z from 'zod';
 import { type Capabilities, nodeCapabilities } from '../../../records/capabilities.ts';
 import { schemaOf } from '../../../records/json-schema.ts';
@@ -248,7 +248,7 @@ export type NodeWorkJson = z.infer<typeof nodeWorkSchema>;
 export type NodeListJson = z.infer<typeof nodeListSchema>;
 export type StatusJson = z.infer<typeof statusSchema>;
 
-/** Nodes of which something has changed, and ids of those that are forgotten. */
+/** The nodes that are new or have changed, and the IDs of nodes that were removed. */
 export interface NodeChangesJson {
   readonly nodes: readonly NodeJson[];
   readonly gone: readonly string[];
@@ -320,7 +320,7 @@ export function presentLoss({ successors, summary, ...loss }: NodeLoss): NodeLos
   };
 }
 
-/** @param httpUrl where this node's HTTP listens, '' if only on its socket. */
+/** @param httpUrl The URL of this node's HTTP server, or '' if it listens only on its socket. */
 export function presentStatus(
   { troubles, asOf, apart, merges, ...cluster }: ClusterStatus,
   httpUrl: string,

@@ -1,6 +1,7 @@
 /**
- * What the views of runs, nodes and files have in common. Answers hold the views of src/runtime/api.ts with times as
- * RFC 3339 text (null = not yet). The schemas describe them in the OpenAPI document; tests hold real answers against them.
+ * Schemas shared by the responses for runs, nodes and files. Responses hold the views of
+ * src/runtime/api.ts, with times as RFC 3339 strings (null means not yet). The schemas generate the
+ * OpenAPI document, and tests validate real responses against them.
  */
 import * as z from 'zod';
 import type { Json } from '../../../records/json.ts';
@@ -8,7 +9,7 @@ import type { Pause } from '../../../core/cell/state/state.ts';
 
 export const time = z.iso.datetime().nullable();
 export const count = z.int().min(0);
-/** Without a schema that names itself, which generators of clients do not read. */
+/** Any JSON value. It avoids a recursive schema, which client generators cannot handle. */
 export const json = z.custom<Json>(() => true).meta({ description: 'Any JSON value' });
 export const itemTitle = z.string().exactOptional().meta({
   description: 'Display name of a `foreach` item, also accepted in place of its name',
@@ -42,7 +43,9 @@ export const problemSchema = z
 
 export type ProblemJson = z.infer<typeof problemSchema>;
 
-/** Wall ms → RFC 3339; 0 → null. A stamp outside of what Date can hold counts as unknown. */
+/**
+ * Formats wall-clock ms as RFC 3339. Returns null for 0 and for times outside the range of `Date`.
+ */
 export function timeText(ms: number): string | null {
   return ms > 0 && ms < 8.64e15 ? new Date(ms).toISOString() : null;
 }
@@ -53,7 +56,7 @@ export function presentPause(
   return pause === null ? null : { reason: pause.reason, at: timeText(pause.at) };
 }
 
-/** Of a module that has any. */
+/** The `if` and `continueOnError` of a module, present only if they are set. */
 export const termsShape = {
   if: z.string().exactOptional().meta({ description: 'The condition of the module, as written' }),
   continueOnError: z

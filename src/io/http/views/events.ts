@@ -1,4 +1,4 @@
-/** What is told of a run while it goes on: what happened, how far it is, what its modules print. */
+/** Response schemas for the events, progress and logs of a run. */
 import * as z from 'zod';
 import type { ClusterEvent, RunEvent, RunProgress } from '../../../runtime/api.ts';
 import { count, itemTitle, time, timeText } from './common.ts';

@@ -1,4 +1,4 @@
-/** What is told of a pipeline that is only looked at. */
+/** Response schemas for pipeline validation. */
 import * as z from 'zod';
 import { wordSchemas } from '../../../records/json-schema.ts';
 import { count, termsShape } from './common.ts';
@@ -54,12 +54,9 @@ export const pipelineCheckSchema = z
             .boolean()
             .exactOptional()
             .meta({ description: 'Whether the module is skipped if nothing fails' }),
-          items: count
-            .nullable()
-            .exactOptional()
-            .meta({
-              description: 'Number of `foreach` or `matrix` items; null if known only at run time',
-            }),
+          items: count.nullable().exactOptional().meta({
+            description: 'Number of `foreach` or `matrix` items; null if known only at run time',
+          }),
           node: z
             .string()
             .exactOptional()

@@ -1,4 +1,4 @@
-/** What answers about the queue and about modules that do not run hold. */
+/** Response schemas for the queue and for explanations of why modules are not running. */
 import * as z from 'zod';
 import type { Pause } from '../../../core/cell/state/state.ts';
 import type { Explanation } from '../../../core/plan/explain/explain.ts';
@@ -70,11 +70,9 @@ const placementSchema = z
     node: z.string().meta({ description: 'Empty if no node is suitable' }),
     nodeId: z.string(),
     why: z.string(),
-    waits: z
-      .boolean()
-      .meta({
-        description: 'Whether the module waits for this busy node although others have capacity',
-      }),
+    waits: z.boolean().meta({
+      description: 'Whether the module waits for this busy node although others have capacity',
+    }),
     waitedMs: ms,
     inputBytes: z.number().meta({ description: 'Total size of the inputs' }),
     nodes: z
@@ -247,7 +245,7 @@ export function presentQueue(
     runs,
     pausedRunsCount,
     pausedRuns,
-    // A leader of an earlier version does not tell them.
+    // Leaders of earlier versions do not send these fields.
     waitingRunsCount = 0,
     waitingRuns = [],
     modules,

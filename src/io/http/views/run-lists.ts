@@ -1,4 +1,4 @@
-/** What lists of runs hold. */
+/** Response schemas for lists of runs. */
 import * as z from 'zod';
 import type { RunGroup, RunList } from '../../../runtime/api.ts';
 import { presentSummary, runPhase, runSummarySchema } from './runs.ts';

@@ -1,4 +1,4 @@
-/** What answers tell of runs and their modules. */
+/** Response schemas for runs and their modules. */
 import * as z from 'zod';
 import { wordSchemas } from '../../../records/json-schema.ts';
 import { Mapped } from '../../../core/lib/json-pieces.ts';
@@ -93,7 +93,7 @@ const logRef = z
   .nullable()
   .meta({ description: 'The blob with the full log; null if `tail` is the full log' });
 
-/** Of an execution. */
+/** The memory usage and reservation of an execution. */
 const memoryShape = {
   memoryUsed: count.exactOptional().meta({
     description: 'Peak memory usage in bytes; 0 if unknown',
@@ -325,7 +325,7 @@ export function presentRun(run: RunView): RunJson {
   return { ...shownRun(run), moduleList: run.moduleList.map(presentModule) };
 }
 
-/** A `RunJson` whose modules are made as they are written. */
+/** Returns a `RunJson` whose modules are converted lazily, during serialisation. */
 export function shownRun(run: RunView): Omit<RunJson, 'moduleList'> & {
   readonly moduleList: Mapped<ModuleView>;
 } {
@@ -341,7 +341,7 @@ export function presentTable({ run, ...table }: RunTable): RunTableJson {
   return { ...table, run: presentSummary(run) } as RunTableJson;
 }
 
-/** A `ModuleListJson`, in the same way. */
+/** Returns a `ModuleListJson` whose modules are converted lazily, during serialisation. */
 export function shownModules({ moduleList }: RunView): Omit<ModuleListJson, 'modules'> & {
   readonly modules: Mapped<ModuleView>;
 } {

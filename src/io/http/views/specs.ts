@@ -1,4 +1,4 @@
-/** What a run and its modules were told to do. */
+/** Response schemas for the pipeline file of a run and the specification of a module. */
 import * as z from 'zod';
 import { graceMsOf } from '../../../core/cell/spec/policy.ts';
 import type { ModuleSpec, RunSpec } from '../../../core/cell/spec/types.ts';
@@ -52,7 +52,7 @@ export const moduleToldSchema = z
 export type RunPipelineJson = z.infer<typeof runPipelineSchema>;
 export type ModuleToldJson = z.infer<typeof moduleToldSchema>;
 
-/** @param known values of the variables, as far as they are known. */
+/** @param known The values of the environment variables that could be evaluated. */
 export function presentTold(
   runId: string,
   spec: RunSpec,

@@ -1,25 +1,29 @@
 /**
- * A short path for small frames through the four layers of a connection: yamux, noise, the cluster key, TCP. Each layer is a
- * stream with two buffers that tells the next one by events, which costs a small frame more than both ciphers. While all
- * those buffers are empty nothing can be overtaken, so a frame is taken through the layers in one go here, with their own
- * ciphers and windows. The bytes on the wire are the same. Everything else goes the long way: large or partial frames,
- * frames with flags, other streams, a socket that is full, a connection that closes.
+ * A fast path for small frames through the four layers of a connection: yamux, Noise, the
+ * pre-shared key and TCP. Each layer is a stream with two buffers and event dispatch, which costs
+ * more for a small frame than both ciphers. While all buffers are empty, nothing can be reordered,
+ * so a frame is passed through all layers in one call, using their ciphers and windows. The bytes
+ * on the wire are identical. Everything else takes the normal path: large or partial frames, frames
+ * with flags, other streams, full sockets and closing connections.
  *
- * This needs fields that libp2p keeps to itself. Where they are not as expected there is no short path.
+ * This relies on private fields of libp2p. If they are not as expected, the fast path is disabled.
  */
 import type { Socket } from 'node:net';
 import type { Stream, StreamMuxerFactory } from '@libp2p/interface';
 import { readLength } from './frame.ts';
 import { SHORT_PATH_BYTES_MAX } from '../limits.ts';
 
-/** Noise puts its length before each record, and a tag behind it. */
+/** A Noise record has a length prefix and a trailing authentication tag. */
 const RECORD_HEAD_BYTES = 2;
 const TAG_BYTES = 16;
-/** Yamux: version, type and flags, which are all 0 for plain data; then the id of the stream and the length. */
+/**
+ * A yamux header holds the version, type and flags (all 0 for plain data), then the stream ID and
+ * the length.
+ */
 const FRAME_HEAD_BYTES = 12;
 const STREAM_ID_AT = 4;
 const LENGTH_AT = 8;
-/** `StreamState.Established` of yamux: no flag is left to be sent. */
+/** `StreamState.Established` of yamux, in which no flags remain to be sent. */
 const ESTABLISHED = 3;
 
 interface Sized {
@@ -33,7 +37,7 @@ interface Layer {
   readonly writeBuffer: Sized;
   readonly writableNeedsDrain: boolean;
   readonly sendingData: boolean;
-  /** Takes what the layer below has received. */
+  /** Accepts data from the layer below. */
   onData(bytes: Uint8Array): void;
   abort(error: Error): void;
 }
@@ -77,7 +81,7 @@ interface Muxer {
 const pathOfStream = new WeakMap<object, ShortPath>();
 const receiverOfStream = new WeakMap<object, (bytes: Uint8Array) => void>();
 
-/** Gives each connection of this muxer a short path. */
+/** Adds the fast path to each connection of this muxer. */
 export function withShortPath(factory: StreamMuxerFactory): StreamMuxerFactory {
   return {
     protocol: factory.protocol,
@@ -96,13 +100,16 @@ export function withShortPath(factory: StreamMuxerFactory): StreamMuxerFactory {
   };
 }
 
-/** As `stream.send`, on a stream that this node opened. */
+/**
+ * Like `stream.send`, but uses the fast path if possible. The stream must have been opened by this
+ * node.
+ */
 export function sendOn(stream: Stream, bytes: Uint8Array): boolean {
   const path = pathOfStream.get(stream);
   return path?.send(stream as unknown as YamuxStream, bytes) === true || stream.send(bytes);
 }
 
-/** Calls `receive` with all that comes on a stream, in order, whichever way it took. */
+/** Calls `receive` with all data of a stream, in order, from both the fast and the normal path. */
 export function receiveOn(stream: Stream, receive: (bytes: Uint8Array) => void): void {
   if (isYamuxStream(stream)) receiverOfStream.set(stream, receive);
   stream.addEventListener('message', ({ data }) => {
@@ -125,10 +132,10 @@ class ShortPath {
     this.#tcp.onData = (bytes) => (this.#nothingWaitsIn() ? this.#receive(bytes) : longWay(bytes));
   }
 
-  /** @returns false when the bytes have to go the long way. */
+  /** @returns False if the bytes must take the normal path. */
   send(stream: YamuxStream, bytes: Uint8Array): boolean {
     const { length } = bytes;
-    // The last byte of a window is left to yamux, which then knows that it has to wait.
+    // Let yamux send the last byte of a window, so that it notices that it has to wait.
     if (length > SHORT_PATH_BYTES_MAX || length >= stream.sendWindowCapacity) return false;
     if (stream.state !== ESTABLISHED || !writesAtOnce(stream) || !this.#nothingWaitsOut())
       return false;
@@ -141,7 +148,7 @@ class ShortPath {
     try {
       sealed = this.#noise.handshake.encrypt(frame).subarray();
     } catch (error) {
-      // Noise has used up its nonces.
+      // The Noise nonces are exhausted.
       this.#noise.abort(error as Error);
       return false;
     }
@@ -153,7 +160,10 @@ class ShortPath {
     return true;
   }
 
-  /** An empty socket takes one small record without asking anybody to wait. */
+  /**
+   * Returns whether all outgoing buffers are empty. The socket then accepts a small record without
+   * backpressure.
+   */
   #nothingWaitsOut(): boolean {
     return (
       writesAtOnce(this.#noise) &&
@@ -172,7 +182,7 @@ class ShortPath {
     );
   }
 
-  /** @param read from the socket, whose memory nobody else uses: it is deciphered where it lies. */
+  /** @param read Data from the socket. Its memory is not shared, so it is decrypted in place. */
   #receive(read: Uint8Array): void {
     const bytes = new Uint8Array(read.buffer, read.byteOffset, read.length);
     this.#key.inboundXor.update(bytes, bytes);
@@ -195,7 +205,10 @@ class ShortPath {
     if (at < bytes.length) this.#key.onData(bytes.subarray(at));
   }
 
-  /** @returns false unless the bytes are one whole frame of plain data, within the window of a stream that has a receiver. */
+  /**
+   * Delivers the bytes only if they are exactly one plain data frame, within the window of a stream
+   * that has a receiver. Returns whether it did.
+   */
   #deliver(bytes: Uint8Array): boolean {
     const length = bytes.length - FRAME_HEAD_BYTES;
     if (length <= 0 || this.#muxer.decoder.buffer.byteLength > 0) return false;
@@ -204,7 +217,8 @@ class ShortPath {
     const stream = this.#muxer.streams.find(({ streamId }) => streamId === id);
     const receive = stream && receiverOfStream.get(stream);
     if (stream === undefined || receive === undefined || !readsAtOnce(stream)) return false;
-    // Yamux ends the connection when a frame is over the window, or when its update cannot be sent.
+    // Leave a frame that exceeds the window to yamux, which closes the connection. A failed window
+    // update closes it too.
     if (length > stream.recvWindowCapacity) return false;
     stream.recvWindowCapacity -= length;
     try {
@@ -230,9 +244,11 @@ function writesAtOnce(layer: Layer): boolean {
   );
 }
 
-// ── Whether the fields are as expected ───────────────────────────────────────────────────────────────────────────
+// ── Checks of libp2p's private fields ──
 
-/** @param types what `typeof` says of fields, by paths such as `decoder.buffer.byteLength`. */
+/**
+ * @param types The expected `typeof` of each field, by paths such as `decoder.buffer.byteLength`.
+ */
 function hasFields(value: unknown, types: Readonly<Record<string, string>>): boolean {
   return Object.entries(types).every(([path, type]) => {
     const field = path

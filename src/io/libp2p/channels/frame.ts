@@ -1,12 +1,13 @@
 /**
- * Frames of the hot channels: `u32 length | payload`, payload = `u32 length | message` repeated. All that was queued
- * for a peer within one turn of the event loop travels as one frame, so that encryption, muxer and socket are paid once.
+ * Channel framing. A frame is `u32 length | payload`, and a payload is a sequence of `u32 length |
+ * message`. All messages queued for a peer in one event loop turn share a frame, so the cost of
+ * encryption, muxing and the socket write is paid once.
  */
 import { SkeinError } from '../../../errors.ts';
 import { MESSAGE_BYTES_MAX } from '../../../protocol/limits.ts';
 import { FRAME_BYTES_MAX, FRAME_MESSAGES_MAX, LENGTH_BYTES } from '../limits.ts';
 
-/** @param messages at most FRAME_MESSAGES_MAX and FRAME_BYTES_MAX in all; the sender sees to that. */
+/** @param messages The caller must keep these within FRAME_MESSAGES_MAX and FRAME_BYTES_MAX. */
 export function encodeFrame(messages: readonly Uint8Array[]): Uint8Array {
   let payloadBytes = 0;
   for (const message of messages) payloadBytes += LENGTH_BYTES + message.byteLength;
@@ -21,7 +22,10 @@ export function encodeFrame(messages: readonly Uint8Array[]): Uint8Array {
   return frame;
 }
 
-/** Messages of a payload, as views into it. @throws SkeinError FRAME_INVALID or FRAME_TOO_LARGE. */
+/**
+ * Returns the messages of a payload as views into it.
+ * @throws SkeinError FRAME_INVALID or FRAME_TOO_LARGE.
+ */
 export function splitPayload(payload: Uint8Array): Uint8Array[] {
   const messages: Uint8Array[] = [];
   let offset = 0;
@@ -48,33 +52,43 @@ export function splitPayload(payload: Uint8Array): Uint8Array[] {
   return messages;
 }
 
-/** A frame with one piece of a blob fits. */
+/** The size of the reusable buffer, which fits a frame with one blob piece. */
 const REUSED_BYTES_MAX = 320 * 1024;
 
-/** Cuts a byte stream into payloads, whatever pieces it comes in. Holds at most one incomplete frame. */
+/**
+ * Splits a byte stream into payloads, regardless of how it is chunked. It buffers at most one
+ * incomplete frame.
+ */
 export class FrameParser {
   readonly #frameBytesMax: number;
-  /** Pieces of the incomplete frame, its length included; only as much as really arrived. */
+  /**
+   * The received pieces of the incomplete frame, including its length prefix. Nothing is allocated
+   * for data that has not arrived.
+   */
   #pieces: Uint8Array[] = [];
   #held = 0;
   #failed = false;
-  /** Where frames that came in several pieces are put together. */
+  /** The reusable buffer in which fragmented frames are reassembled. */
   #room: Uint8Array | undefined;
 
-  /** @param reuse payloads are gone with the next `push`: the memory of a large one is used again. */
+  /**
+   * @param reuse Whether to reuse the reassembly buffer. If so, payloads are valid only until the
+   * next `push`.
+   */
   constructor(frameBytesMax: number = FRAME_BYTES_MAX, reuse = false) {
     this.#frameBytesMax = frameBytesMax;
     if (reuse) this.#room = new Uint8Array(0);
   }
 
-  /** Bytes held of the incomplete frame. */
+  /** The number of buffered bytes of the incomplete frame. */
   get held(): number {
     return this.#held;
   }
 
   /**
-   * @returns the payloads that are complete now, as views where possible.
-   * @throws SkeinError FRAME_TOO_LARGE or FRAME_INVALID; the stream cannot be read any further then.
+   * @returns The payloads that are now complete, as views where possible.
+   * @throws SkeinError FRAME_TOO_LARGE or FRAME_INVALID, after which the stream cannot be read
+   * further.
    */
   push(chunk: Uint8Array): Uint8Array[] {
     if (this.#failed)
@@ -99,7 +113,7 @@ export class FrameParser {
     return payloads;
   }
 
-  /** Bytes until the next point of decision: the length is whole, or the frame is. */
+  /** Returns the number of bytes needed to complete the length prefix or, after that, the frame. */
   #missing(): number {
     if (this.#held < LENGTH_BYTES) return LENGTH_BYTES - this.#held;
     if (this.#held === LENGTH_BYTES && this.#pieces.length > 1)
@@ -114,7 +128,10 @@ export class FrameParser {
     return frame.subarray(LENGTH_BYTES);
   }
 
-  /** At most one frame is put together in a `push`: all others lie in what was pushed. */
+  /**
+   * One buffer is enough, because each `push` reassembles at most one frame. All others are views
+   * into the pushed chunk.
+   */
   #roomFor(length: number): Uint8Array {
     if (this.#room === undefined || length > REUSED_BYTES_MAX) return new Uint8Array(length);
     if (this.#room.byteLength < length) this.#room = new Uint8Array(REUSED_BYTES_MAX);

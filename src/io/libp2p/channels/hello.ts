@@ -1,4 +1,7 @@
-/** The first frame of every stream: who speaks, of which boot, in which cluster and version. */
+/**
+ * The hello message is the first frame of every stream. It identifies the sender's node, process,
+ * cluster and version.
+ */
 import { decode, encode } from 'cborg';
 import { SkeinError } from '../../../errors.ts';
 import { HELLO_BYTES_MAX } from '../limits.ts';
@@ -8,15 +11,15 @@ export interface Hello {
   readonly nodeId: string;
   readonly bootId: string;
   readonly clusterName: string;
-  /** Of the software, for people. */
+  /** The Skein version, for display. */
   readonly version: string;
-  /** What this version understands (`LEVEL`). */
+  /** The sender's feature level (`LEVEL`). */
   readonly level: number;
 }
 
 const FIELD_LENGTH_MAX = 256;
 
-/** Positional, so that later versions can append fields which this one ignores. */
+/** The encoding is positional, so later versions can append fields that this version ignores. */
 export function encodeHello(hello: Hello): Uint8Array {
   return encode([
     hello.wireVersion,
@@ -50,7 +53,10 @@ export function decodeHello(bytes: Uint8Array): Hello {
   };
 }
 
-/** Why two nodes cannot work together, or undefined. Symmetric: both come to the same answer. */
+/**
+ * Returns why two nodes are incompatible, or undefined if they are compatible. Both nodes get the
+ * same result.
+ */
 export function refusal(
   own: Hello,
   other: Hello,
@@ -61,7 +67,10 @@ export function refusal(
 
 type Software = Pick<Hello, 'wireVersion' | 'version'>;
 
-/** Which version to install where, so that they can. @param other undefined: nothing is known of it. */
+/**
+ * Returns advice on which version to install on which node.
+ * @param other Undefined if the other node's version is unknown.
+ */
 export function versionAdvice(own: Software, address: string, other: Software | undefined): string {
   const here = `this node, Skein ${own.version}`;
   if (other === undefined || other.wireVersion === own.wireVersion)

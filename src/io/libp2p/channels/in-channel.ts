@@ -1,6 +1,6 @@
 /**
- * The receiving half of a channel: a stream that the peer opened. Its first frame is a hello, the rest are messages.
- * Whatever is wrong with it ends the stream, never the node.
+ * The receiving half of a channel, which is a stream opened by the peer. Its first frame is a hello
+ * and the rest are messages. Invalid data ends the stream but never crashes the node.
  */
 import type { Stream } from '@libp2p/interface';
 import { messageStreamToDuplex } from '@libp2p/utils';
@@ -13,10 +13,13 @@ import { FRAME_BYTES_MAX, HELLO_BYTES_MAX, LENGTH_BYTES } from '../limits.ts';
 import { receiveOn } from './fast-path.ts';
 
 export interface InChannelSink {
-  /** @returns false to end the stream. @throws SkeinError FRAME_INVALID. */
+  /**
+   * @returns False to end the stream.
+   * @throws SkeinError FRAME_INVALID.
+   */
   hello(bytes: Uint8Array): boolean;
   message(bytes: Uint8Array): void;
-  /** FRAME_INVALID or FRAME_TOO_LARGE; the stream is dropped already. */
+  /** Reports FRAME_INVALID or FRAME_TOO_LARGE, after the stream has been aborted. */
   broken(error: SkeinError): void;
 }
 
@@ -56,7 +59,7 @@ function readBulk(stream: Stream, reader: PayloadReader): void {
           ),
         );
       else if (isSkeinError(error)) reader.fail(error);
-      // Anything else is the connection that went away in the middle of a frame.
+      // Any other error means that the connection closed in the middle of a frame.
     },
   );
 }
@@ -92,14 +95,15 @@ class PayloadReader {
     try {
       for (const message of messages) this.#sink.message(plain(message));
     } catch (error) {
-      // Thrown by the receiver: a bug of this node, not bad input. It must not be swallowed by a stream's promises.
+      // An error from the receiver is a bug in this node, not bad input. Rethrow it where the
+      // stream's promises cannot swallow it.
       queueMicrotask(() => {
         throw error;
       });
     }
   }
 
-  /** Runs what may find bad input. @returns undefined when it did. */
+  /** Runs a parsing step. On invalid input it aborts the stream and returns undefined. */
   attempt<T>(work: () => T): T | undefined {
     try {
       return work();
@@ -129,7 +133,9 @@ class PayloadReader {
   }
 }
 
-/** Node's Buffers are Uint8Arrays, but `slice` and equality differ: receivers get the plain kind. */
+/**
+ * Converts a Buffer to a plain Uint8Array, because their `slice` and equality behave differently.
+ */
 function plain(bytes: Uint8Array): Uint8Array {
   return bytes.constructor === Uint8Array
     ? bytes

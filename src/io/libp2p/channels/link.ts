@@ -1,4 +1,4 @@
-/** One connection to a peer: our three outgoing channels, and what the peer's hello said. */
+/** One connection to a peer, with our outgoing channels and the peer's hello. */
 import type { Connection } from '@libp2p/interface';
 import type { NodeId } from '../../../core/lib/ids.ts';
 import { nodeId } from '../../../core/lib/ids.ts';
@@ -21,7 +21,7 @@ import {
 export interface LinkInit {
   readonly connection: Connection;
   readonly clock: Clock;
-  /** Rises with every connection: tells older from newer. */
+  /** A sequence number that is higher for newer connections. */
   readonly order: number;
   readonly hello: Uint8Array;
   readonly silent: (link: Link) => void;
@@ -34,7 +34,11 @@ export function protocolOf(channel: Channel): string {
   return `/skein/${channel}/${WIRE_VERSION}`;
 }
 
-/** @param protocols that a peer offers. @param agent as in `skein/1.2.3 node/24`. */
+/**
+ * Derives a peer's versions from its libp2p identify data.
+ * @param protocols The protocols that the peer offers.
+ * @param agent For example, `skein/1.2.3 node/24`.
+ */
 export function spokenBy(
   protocols: readonly string[],
   agent: string,
@@ -52,7 +56,7 @@ export class Link {
   readonly peer: NodeId;
   readonly order: number;
   readonly openedAt: number;
-  /** Set once the peer's hello came and fits. */
+  /** Set once the peer's hello has been accepted. */
   hello: Hello | undefined;
   readonly #out: Readonly<Record<Channel, OutChannel>>;
   readonly #clock: Clock;
@@ -94,7 +98,10 @@ export class Link {
     return this.#refused;
   }
 
-  /** The raft stream says hello at once on every connection; `bulk` and `blob` are opened when something is to be sent. */
+  /**
+   * Opens the `raft` and `work` streams, which send the hello at once. `bulk` and `blob` are opened
+   * on first use.
+   */
   open(): void {
     this.#out.raft.open();
     this.#out.work.open();
@@ -113,7 +120,10 @@ export class Link {
     return this.#out[channel].queuedBytes;
   }
 
-  /** Closes the connection, but not before our own hello left, so that the other side can tell its user why. */
+  /**
+   * Closes the connection after our own hello has been sent, so that the peer can also log the
+   * reason.
+   */
   refuse(): void {
     if (this.#refused) return;
     this.#refused = true;
@@ -127,7 +137,7 @@ export class Link {
     this.connection.abort(new Error(reason));
   }
 
-  /** The connection is gone, or about to be: frees timers and queues. */
+  /** Frees the timers and queues of a connection that is closed or closing. */
   closed(): void {
     this.#timer?.cancel();
     for (const channel of channels) this.#out[channel].close();

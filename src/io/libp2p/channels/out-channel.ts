@@ -1,6 +1,6 @@
 /**
- * The sending half of a channel on one connection: a stream of our own, opened by us, that carries our hello and then
- * our messages. What was queued within one turn of the event loop leaves as one frame.
+ * The sending half of a channel: a stream opened by this node, which carries our hello and then our
+ * messages. Messages queued in one event loop turn are sent as one frame.
  */
 import type { Stream } from '@libp2p/interface';
 import { messageStreamToDuplex } from '@libp2p/utils';
@@ -16,19 +16,19 @@ import { sendOn } from './fast-path.ts';
 export interface OutChannelInit {
   readonly channel: Channel;
   readonly clock: Clock;
-  /** Encoded hello: the first frame. */
+  /** The encoded hello, which is sent as the first frame. */
   readonly hello: Uint8Array;
   readonly openStream: () => Promise<Stream>;
-  /** The hello is on its way. */
+  /** Called when the hello has been written to the stream. */
   readonly opened: () => void;
-  /** The peer does not speak this protocol. */
+  /** Called if the peer does not support this protocol. */
   readonly unsupported: (error: Error) => void;
 }
 
 export abstract class OutChannel {
   protected readonly queue: SendQueue;
   protected stream: Stream | undefined;
-  /** What is left of the frame that is being written. */
+  /** The remainder of the frame that is being written. */
   protected unwritten: Uint8Array = nothing;
   readonly #init: OutChannelInit;
   #state: 'idle' | 'opening' | 'open' | 'closed' = 'idle';
@@ -41,12 +41,14 @@ export abstract class OutChannel {
     this.queue = new SendQueue(QUEUE_BYTES_MAX[init.channel]);
   }
 
-  /** Bytes that the network has not taken yet. */
+  /** The number of bytes that have not been sent yet. */
   get queuedBytes(): number {
     return this.queue.bytes + this.unwritten.byteLength + (this.stream?.writeBufferLength ?? 0);
   }
 
-  /** @returns false when the queue is full or the channel closed: the message is dropped. */
+  /**
+   * @returns False if the message was dropped because the queue is full or the channel is closed.
+   */
   send(message: Uint8Array): boolean {
     if (this.#state === 'closed' || !this.queue.push(message)) return false;
     if (this.#state !== 'open') this.open();
@@ -57,7 +59,7 @@ export abstract class OutChannel {
     return true;
   }
 
-  /** idle → opening. */
+  /** Transition: idle → opening. */
   open(): void {
     if (this.#state !== 'idle' || this.#reopen !== undefined) return;
     this.#state = 'opening';
@@ -67,7 +69,7 @@ export abstract class OutChannel {
     );
   }
 
-  /** Any state → closed, for good. Sends what it can first. */
+  /** Transition: any state → closed, which is final. Flushes as much as possible first. */
   close(): void {
     if (this.#state === 'closed') return;
     if (this.#state === 'open') this.flush();
@@ -78,7 +80,7 @@ export abstract class OutChannel {
     this.ended();
   }
 
-  /** The next piece of this or the next frame; undefined when nothing waits. */
+  /** Returns the next piece to write, or undefined if nothing is queued. */
   protected nextPiece(): Uint8Array | undefined {
     const frame = this.unwritten.byteLength > 0 ? this.unwritten : this.queue.takeFrame();
     if (frame === undefined) return undefined;
@@ -86,15 +88,15 @@ export abstract class OutChannel {
     return frame.byteLength > WRITE_BYTES ? frame.subarray(0, WRITE_BYTES) : frame;
   }
 
-  /** Hands queued messages to the stream, as far as it takes them. */
+  /** Writes queued messages until the stream applies backpressure. */
   protected abstract flush(): void;
 
-  /** When this process has looked at what else came. */
+  /** Resolves in the next event loop turn. */
   protected nextTurn(): Promise<void> {
     return new Promise((resolve) => void this.#init.clock.setTimer(0, resolve));
   }
 
-  /** The stream is open and the hello was given to it. */
+  /** Starts writing to a newly opened stream, beginning with the hello. */
   protected abstract begin(stream: Stream, hello: Uint8Array): void;
   protected abstract ended(): void;
 
@@ -103,7 +105,7 @@ export abstract class OutChannel {
     if (this.#state === 'open') this.flush();
   };
 
-  /** opening → open. */
+  /** Transition: opening → open. */
   #opened(stream: Stream): void {
     if (this.#state === 'closed') return stream.abort(new Error('the channel is closed'));
     stream.addEventListener('close', () => this.#lost(undefined));
@@ -116,12 +118,15 @@ export abstract class OutChannel {
     this.#flushNow();
   }
 
-  /** opening | open → idle, and opened again after a while: the connection may well live on. */
+  /**
+   * Transition: opening or open → idle. The stream is reopened after a delay, because the
+   * connection may still be alive.
+   */
   #lost(error: Error | undefined): void {
     if (this.#state === 'closed' || this.#state === 'idle') return;
     this.#state = 'idle';
     this.stream = undefined;
-    // The peer got only the beginning of this frame; it is lost with its stream.
+    // The peer received only the start of this frame, so the frame is lost with the stream.
     this.unwritten = nothing;
     this.ended();
     if (error?.name === 'UnsupportedProtocolError') return this.#init.unsupported(error);
@@ -139,7 +144,10 @@ export abstract class OutChannel {
 
 const nothing = new Uint8Array(0);
 
-/** Small messages that must not wait: straight into `send()`, and on with `drain` when the stream was full. */
+/**
+ * A channel for small, latency-sensitive messages. It writes directly to the stream, and resumes on
+ * `drain` when the stream was full.
+ */
 export class HotOutChannel extends OutChannel {
   #blocked = false;
 
@@ -171,15 +179,15 @@ export class HotOutChannel extends OutChannel {
     try {
       this.#blocked = !sendOn(stream, bytes);
     } catch {
-      // The stream closes; its close event decides what follows. What was in this piece is lost with the connection.
+      // The stream is closing, and its close event handles recovery. This piece is lost.
       this.#blocked = true;
     }
   }
 }
 
 /**
- * Big messages: a pipe that waits for the stream by itself. One piece a turn: a whole window at once, encrypted twice, would
- * hold up this process, and whoever receives it, for as long as some heartbeats take.
+ * A channel for large messages, piped with backpressure. It writes one piece per event loop turn,
+ * because encrypting a whole window twice would block both ends for several heartbeat intervals.
  */
 export class BulkOutChannel extends OutChannel {
   #wake: (() => void) | undefined;

@@ -1,4 +1,4 @@
-/** Messages that wait for one peer on one channel: bounded, first in first out, taken frame by frame. */
+/** A bounded FIFO queue of the messages for one peer on one channel, consumed frame by frame. */
 import {
   FRAME_BATCH_BYTES,
   FRAME_MESSAGES_MAX,
@@ -10,7 +10,10 @@ import { encodeFrame } from './frame.ts';
 export class SendQueue {
   readonly #bytesMax: number;
   #messages: Uint8Array[] = [];
-  /** Messages before this position are gone already; they are cut off when the queue runs empty or half of it is gone. */
+  /**
+   * The index of the first unsent message. The array is compacted when it is empty or half
+   * consumed.
+   */
   #first = 0;
   #bytes = 0;
 
@@ -26,7 +29,7 @@ export class SendQueue {
     return this.#first === this.#messages.length;
   }
 
-  /** @returns false when it is full: the message is not taken. */
+  /** @returns False if the queue is full and the message was not added. */
   push(message: Uint8Array): boolean {
     if (
       this.#bytes + message.byteLength > this.#bytesMax ||
@@ -38,7 +41,10 @@ export class SendQueue {
     return true;
   }
 
-  /** All that waits, up to FRAME_BATCH_BYTES (a bigger single message makes a frame of its own), or undefined when empty. */
+  /**
+   * Returns a frame of up to FRAME_BATCH_BYTES of queued messages, or undefined if there are none.
+   * A larger message gets its own frame.
+   */
   takeFrame(): Uint8Array | undefined {
     if (this.isEmpty) return undefined;
     let end = this.#first;

@@ -1,6 +1,7 @@
 /**
- * The addresses given with `--bootstrap`: resolved again at every attempt, dialled for ever. Who lives there is only
- * known after the first handshake, so an entry counts as reached while the peers found at its addresses are connected.
+ * Dials the `--bootstrap` addresses indefinitely, resolving them again for each attempt. The peer
+ * at an address is known only after the first handshake, so an entry counts as reached while the
+ * peers found at its addresses are connected.
  */
 import { lookup } from 'node:dns/promises';
 import type { NodeId } from '../../../core/lib/ids.ts';
@@ -12,13 +13,16 @@ import type { Notes } from '../notes.ts';
 import type { DialFailure } from '../outcome.ts';
 
 export interface BootstrapInit {
-  /** Multiaddrs. */
+  /** The bootstrap addresses, as multiaddrs. */
   readonly entries: readonly string[];
   readonly clock: Clock;
   readonly notes: Notes;
-  /** A connected peer that is known to live at this address. */
+  /** Returns a connected peer that is known to have this address. */
   readonly connectedAt: (address: string) => NodeId | undefined;
-  /** @param peer '' = whoever answers. @returns the peer that is connected now, or what failed. */
+  /**
+   * @param peer The expected peer, or '' to accept any.
+   * @returns The connected peer, or the failure.
+   */
   readonly dial: (
     address: string,
     peer: string,
@@ -30,7 +34,7 @@ interface Entry {
   readonly text: string;
   failures: number;
   timer: Timer | undefined;
-  /** Peer found at an address of this entry; 'self' when it was this node. */
+  /** The peer found at each address of this entry, or 'self' for this node. */
   readonly found: Map<string, NodeId | 'self'>;
 }
 
@@ -53,7 +57,7 @@ export class Bootstrap {
     for (const entry of this.#entries) this.#schedule(entry, 0);
   }
 
-  /** A peer was lost: entries that led to it try again soon. */
+  /** Schedules a prompt retry for the entries that led to a peer that has disconnected. */
   gone(peer: NodeId): void {
     for (const entry of this.#entries) {
       if (entry.timer !== undefined && [...entry.found.values()].includes(peer))

@@ -1,7 +1,8 @@
 /**
- * Tells a node's own process from a clone, which is another process with the same node key. libp2p rejects both as "self"
- * right after the handshake, so the two ends first exchange their boot IDs over the encrypted connection. Addresses cannot
- * decide this: a node may reach itself through a proxy or a forwarded port.
+ * Distinguishes a node's own process from a clone, which is another process with the same node key.
+ * libp2p rejects both as "self" right after the handshake, so the two ends first exchange their
+ * boot IDs over the encrypted connection. Addresses cannot decide this: a node may reach itself
+ * through a proxy or a forwarded port.
  */
 import type {
   ConnectionEncrypter,
@@ -24,7 +25,9 @@ export interface CloneCheckInit {
   readonly found: (other: Boot, address: string) => void;
 }
 
-/** The message of the error with which a connection to a clone fails. libp2p passes on nothing else of it. */
+/**
+ * The error message for a connection to a clone. libp2p preserves only the message of the error.
+ */
 export const CLONE_ERROR = 'NODE_CLONED';
 
 /** Reports whether `own` has to stop. Both processes compare the same values, so exactly one of them does. */
@@ -53,7 +56,10 @@ export function withCloneCheck<Encrypter extends ConnectionEncrypter>(
   return encrypter;
 }
 
-/** @returns undefined if the other end does not answer, as versions without this check do. */
+/**
+ * Exchanges boot IDs. Returns undefined if the other end does not respond, as with versions that
+ * lack this check.
+ */
 async function exchange(stream: MessageStream, own: Boot): Promise<Boot | undefined> {
   const timer = setTimeout(
     () => stream.abort(new Error('timed out waiting for the boot ID')),

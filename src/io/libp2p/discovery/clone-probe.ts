@@ -1,4 +1,7 @@
-/** Dials addresses at which others report this node, but which are not its own. The handshake finds a clone (`clone-check.ts`). */
+/**
+ * Dials addresses that peers report for this node but that are not its own. The handshake then
+ * detects a clone (`clone-check.ts`).
+ */
 import type { Clock } from '../../../ports/clock.ts';
 import { bareAddress } from '../addresses.ts';
 import { CLONE_PROBE_AGAIN_MS, CLONE_PROBES_MAX } from '../limits.ts';

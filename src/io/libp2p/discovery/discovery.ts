@@ -1,7 +1,8 @@
 /**
- * Nodes of one network find each other by multicast DNS. `@libp2p/mdns` asks and answers by the one network card that the
- * system prefers, over IPv4. Skein also does so by all others, as they are at that moment, and over IPv6; often while it seeks a
- * cluster and seldom afterwards. A node hears its own question, too: who asks also tells where it is.
+ * Discovers nodes on the local network by mDNS. `@libp2p/mdns` uses only IPv4 on the system's
+ * preferred interface. This class also uses all other current interfaces and IPv6, and queries
+ * often while the node is looking for a cluster and rarely afterwards. A node receives its own
+ * queries, so each query also makes it announce itself.
  */
 import type { PeerDiscovery, PeerInfo, Startable } from '@libp2p/interface';
 import { mdns, type MulticastDNSComponents } from '@libp2p/mdns';
@@ -18,10 +19,10 @@ export interface DiscoveryInit {
   readonly clusterName: string;
   readonly clock: Pick<Clock, 'now' | 'setTimer'>;
   readonly notes: Notes;
-  /** Where this node is reached from behind that card, with its peer id; the best first. */
+  /** Returns this node's multiaddrs for peers on an interface, with the peer ID, best first. */
   readonly addresses: (card: Card, family: Family) => readonly string[];
   readonly found: (peer: NodeId, addresses: readonly string[]) => void;
-  /** Parts of libp2p that `@libp2p/mdns` works with. */
+  /** The libp2p components that `@libp2p/mdns` needs. */
   readonly components: Omit<MulticastDNSComponents, 'logger'>;
 }
 
@@ -51,7 +52,7 @@ export class Discovery {
 
   start(): void {
     this.#running = true;
-    // Where it cannot, the question by all cards cannot either, and says so.
+    // If this fails, the query on all interfaces fails too and reports the error.
     Promise.resolve(this.#preferred.start()).catch(() => undefined);
     this.#ask();
   }
@@ -89,7 +90,10 @@ export class Discovery {
     else if (said !== undefined) this.#init.found(said.peer, said.addresses);
   }
 
-  /** To all at once, and not for each question anew: a hundred nodes would answer each other a thousand times a second. */
+  /**
+   * Schedules one multicast response for all pending queries. Responding to each query would make a
+   * hundred nodes send a thousand responses a second.
+   */
   #answer(): void {
     const { clock, self, addresses } = this.#init;
     if (this.#answers !== undefined) return;
@@ -113,7 +117,10 @@ export class Discovery {
   }
 }
 
-/** `@libp2p/mdns` calls each packet that it cannot read an error, and other programs send such. */
+/**
+ * A silent logger, because `@libp2p/mdns` logs an error for every unparsable packet from other
+ * programs.
+ */
 const silent: MulticastDNSComponents['logger'] = {
   forComponent: () => {
     const nothing = (): void => undefined;

@@ -1,20 +1,26 @@
-/** The network cards of this machine, as they are at this moment: cables are plugged in, laptops wake up elsewhere. */
+/**
+ * Lists the current network interfaces. The result is not cached, because interfaces change at run
+ * time.
+ */
 import { networkInterfaces } from 'node:os';
 
 export interface Card {
   readonly name: string;
-  /** Only this machine itself is behind it. */
+  /** Whether this is a loopback interface. */
   readonly internal: boolean;
   readonly ip4: readonly string[];
-  /** Without their zone. */
+  /** The IPv6 addresses, without their zone. */
   readonly ip6: readonly string[];
-  /** What stands behind the `%` of an address that is known on one link only, '' without IPv6. */
+  /** The zone that follows `%` in a link-local address, or '' if the interface has no IPv6. */
   readonly zone: string;
-  /** Differs when a card was taken out and is back under its name. */
+  /**
+   * The interface index, which changes when an interface is removed and added again under the same
+   * name.
+   */
   readonly index: number;
 }
 
-/** @param all as the system tells them. Cards that are off or have no cable are not among them. */
+/** @param all The interfaces as reported by the system, which omits those that are down. */
 export function networkCards(all = networkInterfaces(), platform = process.platform): Card[] {
   return Object.entries(all).map(([name, addresses = []]) => {
     const ip6 = addresses.filter(({ family }) => family === 'IPv6');

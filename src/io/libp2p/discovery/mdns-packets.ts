@@ -1,6 +1,7 @@
 /**
- * What nodes ask and answer by multicast DNS, in the form of libp2p (https://github.com/libp2p/specs, discovery/mdns): one
- * name for all nodes of a cluster name, and for each node a text with its addresses.
+ * Encodes and decodes mDNS packets in libp2p's format (https://github.com/libp2p/specs,
+ * discovery/mdns): one service name per cluster name, and a TXT record with the addresses of each
+ * node.
  */
 import { AUTHORITATIVE_ANSWER, decode, encode, type Answer } from 'dns-packet';
 import { peerIdFromString } from '@libp2p/peer-id';
@@ -10,11 +11,11 @@ import { isLinkLocalIp6, peerOf, withZone } from '../addresses.ts';
 import { MDNS_TEXT_BYTES_MAX, MDNS_TTL_S } from '../limits.ts';
 
 const LABEL_LENGTH_MAX = 63;
-/** Of one text in a record. */
+/** The maximum length of one string in a TXT record. */
 const TEXT_LENGTH_MAX = 255;
 const ADDRESS = 'dnsaddr=';
 
-/** DNS service name that only nodes of one cluster name look for. */
+/** Returns the DNS service name for a cluster name. */
 export function serviceTag(clusterName: string): string {
   const label = clusterName
     .toLowerCase()
@@ -27,7 +28,11 @@ export function question(tag: string): Uint8Array {
   return encode({ type: 'query', questions: [{ name: tag, type: 'PTR' }] });
 }
 
-/** @param addresses with the peer id, the best first: those that do not fit into one packet are left out. */
+/**
+ * Encodes a response.
+ * @param addresses Multiaddrs with the peer ID, best first. Those that do not fit in one packet are
+ * omitted.
+ */
 export function answer(tag: string, self: NodeId, addresses: readonly string[]): Uint8Array {
   const name = `${self}.${tag}`;
   const texts: string[] = [];
@@ -53,8 +58,9 @@ export type Heard =
   | { readonly type: 'answer'; readonly peer: NodeId; readonly addresses: readonly string[] };
 
 /**
- * @param zone of the network card by which the packet came: addresses of one link are reached by it.
- * @returns undefined for all that is not about this service: printers and televisions speak here as well, and some badly.
+ * Decodes a packet.
+ * @param zone The interface on which the packet arrived, which is added to link-local addresses.
+ * @returns Undefined for packets that are malformed or belong to other services, such as printers.
  */
 export function heard(bytes: Uint8Array, tag: string, zone: string): Heard | undefined {
   try {

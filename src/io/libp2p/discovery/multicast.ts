@@ -1,6 +1,6 @@
 /**
- * Datagrams to and from the group of multicast DNS, over IPv4 and IPv6. The system sends what goes to a group by one
- * network card of its choice, so each packet is sent by every card in turn.
+ * Sends and receives datagrams on the mDNS multicast groups, over IPv4 and IPv6. The system sends a
+ * multicast packet on only one interface, so each packet is sent on every interface in turn.
  */
 import { createSocket, type Socket } from 'node:dgram';
 import type { Card } from './interfaces.ts';
@@ -11,7 +11,10 @@ export type Family = 4 | 6;
 interface Group {
   readonly family: Family;
   readonly address: string;
-  /** How the system wants the card to be named; undefined: it has no address of this family. */
+  /**
+   * Returns the identifier that socket calls need for an interface, or undefined if it has no
+   * address of this family.
+   */
   readonly by: (card: Card) => string | undefined;
 }
 
@@ -25,12 +28,12 @@ const groups: readonly Group[] = [
 ];
 
 export interface MulticastInit {
-  /** @param zone of the card by which it came, '' over IPv4. */
+  /** @param zone The interface on which the packet arrived, or '' for IPv4. */
   readonly received: (bytes: Uint8Array, zone: string) => void;
 }
 
 interface Opened {
-  /** Cards whose group it has joined. */
+  /** A key for the set of interfaces on which the socket has joined the group. */
   readonly cards: string;
   readonly socket: Promise<Socket>;
 }
@@ -38,7 +41,7 @@ interface Opened {
 export class Multicast {
   readonly #init: MulticastInit;
   readonly #opened = new Map<Family, Opened>();
-  /** One packet after the other, since the card is a setting of the socket. */
+  /** Serialises sends, because the outgoing interface is a socket option. */
   #last: Promise<unknown> = Promise.resolve();
   #closed = false;
 
@@ -47,8 +50,9 @@ export class Multicast {
   }
 
   /**
-   * Sends by each card what `bytesFor` says, and listens on all of them from then on.
-   * @returns why nothing could be sent at all, or undefined. A machine without a network has no such reason.
+   * Sends the result of `bytesFor` on each interface, and listens on all of them from then on.
+   * @returns The error if every send failed, otherwise undefined. Having no network is not an
+   * error.
    */
   send(
     cards: readonly Card[],
@@ -90,7 +94,10 @@ export class Multicast {
     return sent > 0 ? undefined : failures[0];
   }
 
-  /** A new one when the cards have changed: no system lets a socket leave the group of a card that is gone. */
+  /**
+   * Returns the socket for a group. It is replaced when the interfaces change, because a socket
+   * cannot leave the group of a removed interface.
+   */
   #socketOf(group: Group, able: readonly Card[]): Promise<Socket> {
     const cards = JSON.stringify(able.map((card) => [card.index, group.by(card)]));
     const before = this.#opened.get(group.family);
@@ -127,12 +134,12 @@ export class Multicast {
   }
 }
 
-/** A card that cannot, such as one of a VPN, keeps nobody from hearing the others. */
+/** Joins a multicast group. Failure on one interface, such as a VPN, does not affect the others. */
 function join(socket: Socket, group: string, by: string): void {
   try {
     socket.addMembership(group, by);
   } catch {
-    // Others are still asked by this card, and may answer by another one.
+    // Queries are still sent on this interface, and responses may arrive on another.
   }
 }
 
@@ -152,7 +159,7 @@ function ended(socket: Socket): Promise<void> {
     try {
       socket.close(resolve);
     } catch {
-      // It was closed by an error before.
+      // An earlier error has already closed the socket.
       resolve();
     }
   });
