@@ -13,6 +13,7 @@ import type { NodeId } from '../../core/lib/ids.ts';
 import type { SkeinError } from '../../errors.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Channel, TransportEvents } from '../../ports/transport.ts';
+import { bareAddress } from './addresses.ts';
 import { decodeHello, encodeHello, refusal, type Hello } from './channels/hello.ts';
 import { readChannel } from './channels/in-channel.ts';
 import { BOOTS_REMEMBERED_MAX, DIAL_TIMEOUT_MS, KNOWN_PEERS_MAX } from './limits.ts';
@@ -173,7 +174,7 @@ export class PeerTable {
       notes.warn(
         why,
         link.peer,
-        `the node at ${link.connection.remoteAddr.toString()} belongs to the cluster ${theirs}, but this node belongs to ${ours}: start both with the same --cluster-name`,
+        `the node at ${shownAddress(link)} belongs to the cluster ${theirs}, but this node belongs to ${ours}: start both with the same --cluster-name`,
         { peer: link.peer, version: hello.version, clusterName: hello.clusterName },
       );
       this.#refuse(link);
@@ -186,8 +187,8 @@ export class PeerTable {
       notes.warn(
         'hello-invalid',
         link.peer,
-        `closed the connection to ${link.connection.remoteAddr.toString()}: its hello message (node ${hello.nodeId}, boot ${hello.bootId}) does not match the identity of the connection`,
-        { peer: link.peer },
+        `closed the connection to ${shownAddress(link)}: its hello message does not match the identity of the connection`,
+        { peer: link.peer, claimedPeer: hello.nodeId, claimedBoot: hello.bootId },
       );
       this.#drop(link, 'the hello message does not match the connection');
       return false;
@@ -226,7 +227,7 @@ export class PeerTable {
   #replaced(before: Link & { hello: Hello }, now: Link, bootId: string): void {
     const past = this.#past.get(before.peer) ?? [];
     if (past.includes(bootId)) {
-      const [here, there] = [now, before].map((link) => link.connection.remoteAddr.toString());
+      const [here, there] = [now, before].map(shownAddress);
       const message = `two processes, at ${here} and ${there}, have the same node identity: a data directory was copied with its node.key. Stop one of them and remove its node.key and log before restarting it`;
       this.#init.notes.warn('node-twice', now.peer, message, { peer: now.peer });
     }
@@ -289,8 +290,14 @@ export class PeerTable {
     this.#init.notes.warn(
       'frame-dropped',
       `${link.peer} ${error.code}`,
-      `dropped the ${channel} stream from ${link.connection.remoteAddr.toString()}: ${error.message} (${error.code})`,
+      `dropped the ${channel} stream from ${shownAddress(link)}: ${error.message} (${error.code})`,
       { peer: link.peer, channel, code: error.code },
     );
   }
+}
+
+/** Returns the remote address of a link without the peer ID, for log messages. */
+function shownAddress({ connection }: Link): string {
+  const remote = connection.remoteAddr.toString();
+  return bareAddress(remote) ?? remote;
 }

@@ -14,6 +14,7 @@ import type { Observer } from '../../ports/observer.ts';
 import type { Channel, RedialOutcome, Transport, TransportEvents } from '../../ports/transport.ts';
 import { MESSAGE_BYTES_MAX } from '../../protocol/limits.ts';
 import {
+  bareAddress,
   dialOrder,
   hostPort,
   inZones,
@@ -396,7 +397,8 @@ class TransportOnLibp2p implements Libp2pTransport {
       },
       refused: (peer) => dialer.refused(peer),
       foreign: ({ peer, connection }, other) => {
-        const address = connection.remoteAddr.toString();
+        const remote = connection.remoteAddr.toString();
+        const address = bareAddress(remote) ?? remote;
         const tell = (known: typeof other): void => {
           if (this.#running?.table === table)
             events.foreign(peer, versionAdvice(hello, address, known));

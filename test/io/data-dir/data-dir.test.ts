@@ -238,7 +238,7 @@ test(
       assert.equal(dir.socketPath, path.join(dataDir, 'node.sock'));
       assert.match(
         dir.warnings.join(),
-        place === 'link' ? /is a link/ : /belongs to another user \(uid 65533\)/,
+        place === 'link' ? /is a symbolic link/ : /belongs to another user \(uid 65533\)/,
       );
       assert.deepEqual(fs.readdirSync(shared), []);
       const local = localSocketOf(dataDir, env);

@@ -270,7 +270,7 @@ test('garbage, wrong types of content, too much', async () => {
 test('unknown paths, methods, verbs and queries', async () => {
   const { request } = testServer();
   const cases: ['GET' | 'POST' | 'DELETE' | 'PUT', string, number, RegExp][] = [
-    ['GET', '/nope', 404, /There is no GET \/nope/],
+    ['GET', '/nope', 404, /No such route: GET \/nope/],
     ['GET', '/page/nope.js', 404, /The web UI has no file/],
     ['DELETE', runs, 405, /allowed: GET, HEAD, POST/],
     ['PUT', `${runs}/7f`, 405, /allowed: GET, HEAD, POST/],

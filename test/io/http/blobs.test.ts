@@ -88,7 +88,7 @@ test('a download goes on where it broke off, and is not made again for who has t
   }
   const beyond = await request({ url, headers: { range: 'bytes=1000-' } });
   assert.deepEqual([beyond.statusCode, beyond.headers['content-range']], [416, 'bytes */1000']);
-  assert.match(beyond.json<{ detail: string }>().detail, /has 1000 bytes/);
+  assert.match(beyond.json<{ detail: string }>().detail, /is 1000 bytes long/);
   const known = await request({ url, headers: { 'if-none-match': `"x", ${tag}` } });
   assert.deepEqual([known.statusCode, known.payload, known.headers.etag], [304, '', tag]);
   const head = await request({ url, method: 'HEAD' });

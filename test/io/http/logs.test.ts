@@ -270,7 +270,7 @@ test('the number of streams is bounded, and one too many is told so', async (t) 
   assert.equal(refused.statusCode, 429);
   assert.match(
     problemSchema.parse(JSON.parse(await textOf(refused))).detail,
-    new RegExp(`${SSE_STREAMS_MAX} event streams are open`),
+    new RegExp(`maximum of ${SSE_STREAMS_MAX} open event streams`),
   );
   for (const response of open) response.destroy();
 });

@@ -71,9 +71,10 @@ test('two processes with one node key: whoever sees both says so, and where they
   await until(() => told().length > 0, 'it is told');
   assert.equal(boots.size, 2);
   assert.equal(told()[0]!.level, 'warn');
+  assert.equal(told()[0]!.data?.['peer'], twins[0]!.self);
   assert.match(
     told()[0]!.message,
-    new RegExp(`two processes are node ${twins[0]!.self}.*node\\.key`),
+    /two processes, at \S+\/tcp\/\d+ and \S+\/tcp\/\d+, have the same node identity.*node\.key/,
   );
 });
 
