@@ -1,4 +1,7 @@
-/** V8 says so on stderr when it does not know a flag: with each new Node.js somebody has to look again. */
+/**
+ * V8 reports unknown flags on stderr, so this test catches a new Node.js version that drops the
+ * flag.
+ */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import test from 'node:test';

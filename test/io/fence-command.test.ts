@@ -1,4 +1,4 @@
-/** Goal: a command can say that a machine is off, and nothing but its success does. */
+/** The fence command confirms that a node is off only by exiting successfully. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { nodeId } from '../../src/core/lib/ids.ts';

@@ -1,4 +1,6 @@
-/** Some at a time, each once; nothing is begun after the first error. */
+/**
+ * `inParallel` bounds concurrency, visits each item once, and starts nothing after the first error.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { inParallel } from '../../src/io/in-parallel.ts';

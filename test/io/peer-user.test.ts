@@ -1,4 +1,4 @@
-/** Whose process is at the other end of a connection: as Linux tells it, on real sockets and on written tables. */
+/** Tests finding the user of a local connection, with real sockets and with fixture tables. */
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
@@ -60,7 +60,7 @@ test('a client that has gone is nobody, not root', { skip: elsewhere }, async (t
   assert.equal(await new PeerUsers().userOf(socket), undefined);
 });
 
-/** Rows as the kernel writes them. */
+/** Writes socket tables in the kernel's format. */
 function tables(t: TestContext, tcp: readonly string[], tcp6: readonly string[] = []) {
   const folder = mkdtempSync(join(tmpdir(), 'skein-tables-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
@@ -125,7 +125,8 @@ test(
       found,
       asked.map(({ remotePort = 0 }) => remotePort - 1),
     );
-    // In one go it would have had none, or one; how many it has depends on what else the machine does.
+    // A scan that never yields would allow at most one turn. The exact number depends on the host's
+    // load.
     assert.ok(turns > 2, `the loop had ${turns} turns`);
   },
 );

@@ -1,4 +1,7 @@
-/** Zip archives: others read what we write, with names, modes and times; the length is known before. */
+/**
+ * Other tools can read our zip archives, with names, modes and times, and the length is known in
+ * advance.
+ */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -17,7 +20,7 @@ function entry(name: string, text: string, mode = 0o100644): ZipEntry {
     size: bytes.length,
     mode,
     changed,
-    // In two pieces.
+    // Yield the content in two pieces.
     open: async () =>
       (async function* () {
         yield bytes.subarray(0, 3);
@@ -32,7 +35,10 @@ async function bytesOf(entries: readonly ZipEntry[]): Promise<Buffer> {
   return Buffer.concat(parts);
 }
 
-/** What Python's module makes of it: names, sizes, modes, times, the texts of the first files, and whether checksums fit. */
+/**
+ * Reads an archive with Python's zipfile and prints names, sizes, modes, times, the content of the
+ * first files, and whether the checksums match.
+ */
 const program = `
 import json, struct, sys, zipfile
 with zipfile.ZipFile(sys.argv[1]) as archive:

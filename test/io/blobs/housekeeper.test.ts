@@ -1,4 +1,4 @@
-/** What goes and what stays on a real disk, by what the cell says is needed. */
+/** Tests which blobs are evicted from a real disk, given what the cell reports as needed. */
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import {
@@ -32,7 +32,7 @@ const RETENTION_MS = 10 * RECENT_MS;
 interface Lab extends TestBlobs {
   readonly needs: Map<string, Partial<Need>>;
   readonly put: (content: string | Uint8Array, agoMs?: number) => Promise<Cid>;
-  /** As a restart sees it. */
+  /** Reopens the store, as after a restart. */
   readonly again: () => Lab;
   readonly here: () => readonly Cid[];
 }
@@ -320,7 +320,7 @@ test('sweeps follow each other, also one that is asked for when another has just
   const sweep = (then: () => void): void =>
     first.housekeeper.sweep({ dryRun: true, bytes: 0 }, then);
   await new Promise<void>((resolve) => {
-    // The third is asked for in the breath in which the first ends and the second has not begun.
+    // The third sweep is requested just as the first ends, before the second has begun.
     sweep(() => sweep(() => sweep(resolve)));
     sweep(() => undefined);
   });
@@ -331,7 +331,7 @@ test('more blobs than one question holds', async (t) => {
   const first = lab(t);
   const cids: Cid[] = [];
   for (let i = 0; i < NEEDS_ASKED_MAX + 5; i += 1) {
-    // As it lies there: putting them would sync each.
+    // Write the files directly, because `put` would sync each one.
     const cid = cidOf('raw', createHash('sha256').update(String(i)).digest());
     const file = first.store.fileOf(wholeFile(cid));
     mkdirSync(dirname(file), { recursive: true });

@@ -1,4 +1,4 @@
-/** The folder of blobs and what programs do with it, on a real disk. */
+/** Tests the blob store and `NodeBlobs` on a real disk. */
 import assert from 'node:assert/strict';
 import { createHash, randomBytes } from 'node:crypto';
 import {
@@ -334,7 +334,7 @@ test('what a module left and is here already is not removed to make room for the
   await setTimeout(5);
   const again = store.temporary();
   writeFileSync(again, bytes);
-  // As a sweep does: what was used since it was judged stays.
+  // Like a real sweep, keep a blob that was used after it was selected for eviction.
   store.makeRoom = async () => void (blobs.get(cid)?.usedAt === judged && (await node.remove(cid)));
   await moveFilesIn(store, [again]);
   assert.ok(existsSync(store.fileOf(wholeFile(cid))));
@@ -354,7 +354,7 @@ test('what a module left takes the place of a damaged file that is being compare
   const verified = node.verify(cid);
   const [moved] = await moveFilesIn(store, [again]);
   assert.equal(moved?.cid, cid);
-  // It saw the one or the other; what is left is the right one.
+  // Verification may have seen either copy, but the correct one must remain.
   await verified;
   assert.equal(await node.verify(cid), true);
   assert.ok(bytes.equals(readFileSync(file)));

@@ -1,4 +1,4 @@
-/** Goal: files that are sent again and again are read when they have changed, and sent when the node lacks them. */
+/** Repeated uploads read only changed files and send only blobs that the node lacks. */
 import assert from 'node:assert/strict';
 import { mkdtempSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -16,7 +16,7 @@ import type { LocalFile } from '../../../src/pipeline/files/find-source.ts';
 interface Bed {
   readonly folder: string;
   readonly has: Set<Cid>;
-  /** Names of what was sent, since it was asked last. */
+  /** Returns how many blobs were sent since the last call. */
   readonly sent: () => number;
   readonly put: (files: readonly LocalFile[]) => ReturnType<typeof putKnown>;
   readonly local: (name: string) => LocalFile;
@@ -70,7 +70,7 @@ test('what looks as it did is not read, what the node has is not sent', async (t
   writeFileSync(path.join(folder, 'small'), 'a');
   writeFileSync(path.join(folder, 'same'), 'a');
   writeFileSync(path.join(folder, 'large'), Buffer.alloc(PACKED_BYTES_MAX + 1));
-  // Longer than the clock of a file system may stand still.
+  // Wait longer than the coarsest timestamp resolution of a file system.
   await pause(2200);
   const files = ['small', 'same', 'large'].map(local);
   const first = await put(files);

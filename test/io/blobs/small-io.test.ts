@@ -1,4 +1,7 @@
-/** Goal: many small files at once are what they are one by one: whole or not there, durable ones never replaced, errors told for each. */
+/**
+ * Batched small-file I/O behaves like individual operations: writes are atomic, durable files are
+ * never replaced, and errors are reported per file.
+ */
 import assert from 'node:assert/strict';
 import {
   mkdirSync,

@@ -1,4 +1,7 @@
-/** Goal: a growing file is synced in between, one sync at a time, and what a sync found is told at the end. */
+/**
+ * A growing file is synced periodically, one sync at a time, and sync errors are reported at the
+ * end.
+ */
 import assert from 'node:assert/strict';
 import fs, { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -47,7 +50,7 @@ test('a sync that is under way at the end is waited for: it may be the one that 
   const last = ended(ahead, 'a');
   begun[1]!();
   assert.equal(last.over, false);
-  // The next file of that name has nothing to do with it.
+  // The next file with the same name does not inherit the error.
   ahead.written('a', 1);
   const next = ended(ahead, 'a');
   begun[2]!();

@@ -1,4 +1,7 @@
-/** Goal: whoever waits for a small blob to be durable is told soon, also when the same came once more meanwhile. */
+/**
+ * A caller that waits for a small blob to become durable is notified promptly, even if the blob is
+ * written again meanwhile.
+ */
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

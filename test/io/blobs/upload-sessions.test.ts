@@ -1,4 +1,4 @@
-/** Files whose connections break: what has come stays a while, the rest follows, and what they become is what they were. */
+/** Interrupted uploads are kept for a while, can be resumed, and result in the original content. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
@@ -15,7 +15,7 @@ import { testBlobs, type TestBlobs } from '../../support/node-blobs.ts';
 
 interface Lab extends TestBlobs {
   readonly sessions: UploadSessions;
-  /** Files that are on their way in. */
+  /** Returns the temporary files of incomplete uploads. */
   readonly halves: () => string[];
 }
 
@@ -30,7 +30,7 @@ function lab(t: TestContext): Lab {
   };
 }
 
-/** Gives these bytes in pieces, and then breaks. */
+/** Returns a stream that yields the bytes in pieces and then fails. */
 function breaking(bytes: Uint8Array): Readable {
   return Readable.from(
     (function* () {
@@ -72,7 +72,7 @@ for (const size of [0, 10, BLOB_CHUNK_BYTES, 2 * BLOB_CHUNK_BYTES, 2 * BLOB_CHUN
     assert.deepEqual(stored, { cid: await nameOf(one, bytes), size });
     assert.equal(await one.node.verify(stored.cid), true);
     assert.deepEqual(one.halves(), []);
-    // The answer may have been lost.
+    // The state is still available, in case the response was lost.
     assert.deepEqual(await one.sessions.state('upload-1'), {
       received: size,
       finishing: false,

@@ -1,4 +1,4 @@
-/** Files that somebody writes to while they are read: no name is made of what nobody can check, and no blob of half a file. */
+/** A file that is modified while it is read never yields an unverifiable CID or a partial blob. */
 import assert from 'node:assert/strict';
 import {
   appendFileSync,
@@ -17,7 +17,7 @@ import { moveFilesIn, nameOfBytes, nameOfFile } from '../../../src/io/blobs/impo
 import { BLOB_CHUNK_BYTES } from '../../../src/protocol/limits.ts';
 import { testBlobs } from '../../support/node-blobs.ts';
 
-/** A file to which somebody adds as soon as its size is known. */
+/** Creates a file that grows as soon as its size has been read. */
 async function growing(t: TestContext, bytes: Uint8Array): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), 'skein-growing-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));

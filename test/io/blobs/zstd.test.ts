@@ -1,4 +1,7 @@
-/** Goal: bytes come back as they were, and whatever comes in, no more comes out than was said, nor is it taken for something else. */
+/**
+ * Compression round-trips, and arbitrary input never decompresses to more than the declared length
+ * or is mistaken for valid data.
+ */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -22,10 +25,10 @@ function compress(bytes: Uint8Array): Promise<Uint8Array | undefined> {
   return new Promise((resolve) => zstd.compress(bytes, resolve));
 }
 
-/** Each frame of zstd begins so. */
+/** The magic number of a zstd frame. */
 const magic = [0x28, 0xb5, 0x2f, 0xfd];
 
-/** Some can be compressed, some cannot, of all lengths of a piece. */
+/** Compressible and incompressible data of every piece length. */
 const anyBytes = fc.oneof(
   fc.uint8Array({ maxLength: 300 }),
   fc
@@ -162,7 +165,7 @@ test(
   'a frame that asks for more memory than a piece is refused, though little comes out',
   { skip },
   () => {
-    // Magic, no size that is known beforehand, its window, one last block: the same byte again and again.
+    // The magic number, no content size, the window descriptor, and one final run-length block.
     const length = 1000;
     const block = (length << 3) | (1 << 1) | 1;
     for (const [log, allowed] of [

@@ -1,4 +1,4 @@
-/** Goal: a node offers no more modules at a time than the limits of its machine allow, and says why. */
+/** A node offers no more slots than the system's limits allow, and reports why. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { launchersAllowed, slotsAllowed } from '../../../src/io/capabilities/slots.ts';

@@ -125,7 +125,7 @@ test('where machines share a folder, the lock of another one is not taken for de
   const root = temporaryFolder(t);
   const dataDir = path.join(root, 'skein', '0');
   const env = { XDG_DATA_HOME: root };
-  // As a process leaves it that was killed: to another machine a living one looks the same.
+  // Leaves a lock as a killed process would. From another host, a live lock looks the same.
   const leave = async (host: LockHost | undefined): Promise<string> => {
     fs.rmSync(dataDir, { recursive: true, force: true });
     const dir = await acquireDataDir({ dataDir, ...(host === undefined ? {} : { host }) });
@@ -160,7 +160,7 @@ test('where machines share a folder, the lock of another one is not taken for de
     fs.rmSync(lock);
     (await acquireDataDir({ dataDir, host: here })).release();
   }
-  // Killed here; before this machine was started anew; by a version that did not say where it is.
+  // Stale locks: from this boot, from an earlier boot, and from a version that wrote no host file.
   for (const host of [here, { ...here, boot: 'before' }, undefined]) {
     await leave(host);
     (await acquireDataDir({ dataDir, host: here })).release();

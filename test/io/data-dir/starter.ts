@@ -1,4 +1,4 @@
-/** A process that takes and gives back data directories as its parent says. */
+/** A child process that locks and releases data directories at its parent's request. */
 import { acquireDataDir, type DataDir } from '../../../src/io/data-dir/data-dir.ts';
 import { isSkeinError } from '../../../src/errors.ts';
 
@@ -7,7 +7,7 @@ let held: DataDir | undefined;
 export type Request =
   | { readonly type: 'acquire'; readonly dataDir?: string }
   | { readonly type: 'release' };
-/** `slot` and `path` of what is held, or why nothing is. */
+/** The `slot` and `path` of the locked directory, or the error. */
 export type Answer =
   | { readonly path: string; readonly slot: number | undefined }
   | { readonly code: string };

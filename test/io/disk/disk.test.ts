@@ -100,7 +100,7 @@ function linkOf(fd: string): string {
   }
 }
 
-/** Closing goes on in the background: give it turns of the event loop, the test's own timeout is the limit. */
+/** Polls until a background close has finished. The test's own timeout is the limit. */
 async function until(condition: () => boolean): Promise<void> {
   while (!condition()) await new Promise((resolve) => setImmediate(resolve));
 }

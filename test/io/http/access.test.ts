@@ -1,4 +1,4 @@
-/** Who gets in over TCP without a login: programs of the node's own user, and nobody else. On real sockets. */
+/** Over real TCP sockets, only programs of the node's own user get in without a token. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { chmodSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -120,7 +120,7 @@ test('the token is made once, beside the key, for its owner alone; else in the d
   assert.equal(statSync(made.path).mode & 0o777, 0o600);
   assert.deepEqual(loadHttpToken(init), { ...made, source: 'file' });
   assert.equal(loadHttpToken({ ...init, keyFile: '' }).path, join(home, 'data', 'http.token'));
-  // Nothing can be written below a file, whoever tries.
+  // No user, not even root, can write to a path under a regular file.
   const closed = join(made.path, 'cluster.key');
   assert.equal(loadHttpToken({ ...init, keyFile: closed }).path, join(home, 'data', 'http.token'));
   assert.equal(loadHttpToken({ ...init, token: TOKEN }).source, 'environment');

@@ -1,4 +1,4 @@
-/** The API without sockets: every route, every kind of bad request. */
+/** Tests every route and every kind of bad request, without sockets. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';

@@ -1,4 +1,4 @@
-/** Blobs over HTTP: what goes in comes out, whatever its type claims to be, and nothing else does. */
+/** Blobs round-trip over HTTP unchanged, whatever their declared content type. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { Readable } from 'node:stream';
@@ -110,7 +110,7 @@ test('an upload that broke off is asked for, and goes on', async () => {
       headers: octets,
       payload,
     });
-  // What comes over a real connection that breaks: test/cli/upload.test.ts.
+  // test/cli/upload.test.ts covers real connections that break.
   const breaking = Readable.from(
     (function* () {
       yield bytes.subarray(0, BLOB_CHUNK_BYTES + 5);

@@ -1,4 +1,4 @@
-/** Goal: programs that ask for a part of a file are given that part, or the whole file, and never another one. */
+/** A range request gets exactly that range or the whole file, never a different range. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';

@@ -1,4 +1,4 @@
-/** Who may talk to the API: DNS rebinding, foreign pages, tokens. */
+/** Tests API authorisation: DNS rebinding, cross-origin requests and tokens. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { hostName, isAllowedHost } from '../../../src/io/http/auth/guard.ts';

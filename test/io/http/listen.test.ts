@@ -1,4 +1,4 @@
-/** Real sockets: ports, the unix socket, event streams. */
+/** Tests ports, the Unix socket and event streams on real sockets. */
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { get, request as httpRequest, type IncomingMessage } from 'node:http';
@@ -45,7 +45,7 @@ async function read(
   return { status: response.statusCode ?? 0, text };
 }
 
-/** Text of a stream, as it comes. */
+/** Opens a stream and collects its text as it arrives. */
 async function open(url: string, headers: Record<string, string> = {}) {
   const request = get(url, { headers, agent: false });
   const [response] = (await once(request, 'response')) as [IncomingMessage];
@@ -55,7 +55,7 @@ async function open(url: string, headers: Record<string, string> = {}) {
     text += chunk;
     for (const watcher of watchers) watcher();
   });
-  // Streams that the test itself breaks end with an error.
+  // Streams that the test aborts end with an error.
   response.on('error', () => undefined);
   const ended = new Promise((resolve) => response.once('close', resolve));
   const saw = (pattern: RegExp): Promise<void> =>
@@ -220,7 +220,7 @@ test('comments keep a quiet stream alive', async () => {
     writeHead: () => through,
   }) as unknown as ServerResponse;
   const stream = openEventStream({ response, onClose: () => undefined, heartbeatMs: 1 });
-  // The heartbeat does not hold the process, so something else has to while we wait.
+  // The heartbeat timer is unreferenced, so another timer must keep the process alive.
   const hold = setTimeout(() => undefined, 5000);
   let text = '';
   for await (const chunk of through) {

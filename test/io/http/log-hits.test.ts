@@ -1,4 +1,7 @@
-/** Search in a log: the true number of hits, as the text is seen, and where their lines begin. */
+/**
+ * Log search counts the matches in the text as displayed, and returns the start of each matching
+ * line.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
@@ -7,7 +10,7 @@ import { LOG_HITS_MAX } from '../../../src/io/http/limits.ts';
 import { findInLog } from '../../../src/io/http/routes/log-search.ts';
 import type { LogEvent } from '../../../src/runtime/api.ts';
 
-/** In pieces of so many bytes. */
+/** Yields `text` as log events of `piece` bytes each. */
 async function* printed(text: string, piece: number, fence = 1): AsyncGenerator<LogEvent> {
   const bytes = Buffer.from(text);
   for (let offset = 0; offset < bytes.length; offset += piece) {

@@ -1,4 +1,7 @@
-/** Logs and progress over HTTP: as bytes, as events that are resumed, and what becomes of readers that leave and of logs that cannot be read. */
+/**
+ * Tests logs and progress over HTTP: plain text, resumable events, clients that disconnect, and
+ * unavailable logs.
+ */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { get, type IncomingMessage } from 'node:http';
@@ -173,7 +176,7 @@ test('from any id the rest comes, once', async () => {
       id,
     );
   }
-  // What readers say that have seen nothing.
+  // Clients that have seen no event send these IDs.
   for (const id of ['', '0'])
     assert.equal(
       eventsOf((await request({ url: log, headers: { ...asEvents, 'last-event-id': id } })).payload)
@@ -248,7 +251,7 @@ test('a reader that reads slowly is given no more than it takes', async (t) => {
   for (const headers of [{}, asEvents]) {
     given = 0;
     const response = await saw(log, headers);
-    // Nothing is read: what is under way fits the buffers of the two sockets.
+    // The client reads nothing, and the data in flight fits in the two socket buffers.
     for (
       let before = -1;
       before !== given;

@@ -1,4 +1,4 @@
-/** Goal: the page of a node goes on after the package was updated beneath it. */
+/** The web UI keeps working after the package is updated under a running node. */
 import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';

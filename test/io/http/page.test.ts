@@ -1,4 +1,4 @@
-/** The page's files, who may have them, and what it asks of the node. */
+/** Tests the web UI's files, access to them, and the requests that the UI makes. */
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -88,7 +88,7 @@ test('whoever has shown the token once needs it no more; a wrong one opens nothi
   const [own = ''] = cookie.split(';');
   assert.equal(await status(`other=1; ${own}`), 200);
   assert.equal(await status(`${own}x`), 401);
-  // A server of another user on this host may have been sent it, too.
+  // Another user's server on this host may also have received the cookie.
   user = 1001;
   assert.equal(await status(own), 401);
 });

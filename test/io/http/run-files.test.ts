@@ -1,4 +1,4 @@
-/** All files of a run as one archive: where they lie in it, whatever they are called. */
+/** Tests the paths in a run's zip archive, including those for unsafe names. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { blobStoredSchema } from '../../../src/io/http/views/blobs.ts';

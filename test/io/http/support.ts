@@ -8,7 +8,7 @@ export interface TestServer {
   readonly api: FakeNode;
   readonly app: FastifyInstance;
   readonly notes: Note[];
-  /** A request with a Host that is allowed, unless the test says otherwise. */
+  /** Sends a request with an allowed Host header, unless the options override it. */
   readonly request: (options: InjectOptions) => Promise<LightMyRequestResponse>;
 }
 

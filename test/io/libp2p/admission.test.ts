@@ -1,4 +1,4 @@
-/** Who gets in, and what people are told when somebody does not. */
+/** Tests which peers are admitted, and what is logged for those that are refused. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { generateKeyPair } from '@libp2p/crypto/keys';
@@ -27,7 +27,7 @@ test('another cluster key: no connection, and one line that names the fix', asyn
   a.learn(b.self, b.addresses());
   const told = (): Note[] => notes.filter((note) => note.event === 'key-mismatch');
   await until(() => told().length > 0, 'the mismatch is told');
-  // Several attempts later it was still said only once.
+  // The warning is logged only once, even after several more attempts.
   const dials = (): number => notes.filter((note) => note.event === 'dial-failed').length;
   const before = dials();
   await until(() => dials() >= before + 2, 'it tries again');
@@ -78,7 +78,7 @@ test('two processes with one node key: whoever sees both says so, and where they
   );
 });
 
-/** A libp2p node with the right key that is no Skein node. */
+/** Creates a libp2p node that has the cluster key but is not a Skein node. */
 async function stranger(): Promise<Libp2p> {
   return await createLibp2p({
     addresses: { listen: [] },
@@ -89,7 +89,7 @@ async function stranger(): Promise<Libp2p> {
   });
 }
 
-/** Opens a channel to the transport as a stranger and writes these bytes. */
+/** Opens a channel to the transport from a non-Skein node and writes the bytes. */
 async function write(
   node: Libp2p,
   address: string,

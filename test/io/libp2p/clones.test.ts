@@ -1,4 +1,7 @@
-/** Two processes with one node key notice each other, and a process that reaches itself notices nothing. */
+/**
+ * Two processes with one node key detect each other, and a process that reaches itself reports
+ * nothing.
+ */
 import assert from 'node:assert/strict';
 import { connect, createServer, type AddressInfo } from 'node:net';
 import test, { type TestContext } from 'node:test';

@@ -1,4 +1,4 @@
-/** Ports, bootstrap addresses, mDNS: how nodes find each other. */
+/** Tests how nodes find each other: ports, bootstrap addresses and mDNS. */
 import assert from 'node:assert/strict';
 import { createSocket } from 'node:dgram';
 import { createServer, type Server } from 'node:net';
@@ -95,7 +95,7 @@ test('a bootstrap node that comes back is found again', async (t) => {
   joiner.start(silence);
   await until(() => joiner.isConnected(first.self), 'found');
   await stopAll([first]);
-  // Another identity at the same address, as after a wiped data directory.
+  // A different identity at the same address, as after the data directory was wiped.
   const second = await makeTransport({
     listen: { hosts: ['127.0.0.1'], port: first.port, fixed: true },
   });
@@ -125,7 +125,7 @@ test('two nodes on one network find each other by mDNS, those of another cluster
   assert.ok(a.joinAddresses().length > 0);
 });
 
-/** Why a multicast packet to this machine does not come back, or undefined when it does. */
+/** Returns why multicast loopback does not work on this host, or undefined if it does. */
 function multicastProblem(): Promise<string | undefined> {
   return new Promise((resolve) => {
     const socket = createSocket({ type: 'udp4', reuseAddr: true });

@@ -13,7 +13,7 @@ import { MESSAGE_BYTES_MAX } from '../../../src/protocol/limits.ts';
 const message = fc.uint8Array({ maxLength: 300 });
 const frames = fc.array(fc.array(message, { minLength: 1, maxLength: 8 }), { maxLength: 8 });
 
-/** The bytes in pieces of the given sizes, over and over. */
+/** Splits `bytes` into pieces, cycling through `sizes`. */
 function pieces(bytes: Uint8Array, sizes: readonly number[]): Uint8Array[] {
   const cut: Uint8Array[] = [];
   for (let offset = 0, i = 0; offset < bytes.byteLength; i++) {

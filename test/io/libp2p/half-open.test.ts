@@ -1,4 +1,4 @@
-/** Goal: a connection that is gone for one side only is not believed in by the other side once the peer has come back. */
+/** A half-open connection is dropped once the peer has reconnected. */
 import assert from 'node:assert/strict';
 import { connect, createServer, type Socket } from 'node:net';
 import test, { type TestContext } from 'node:test';
@@ -10,13 +10,13 @@ import { makeTransport, redialUntilReached, silence, stopAll, testPsk, until } f
 
 interface Router {
   readonly port: number;
-  /** Forgets its connections: the client is told so by a reset, the server is told nothing. */
+  /** Drops the router's connections. The client gets a reset and the server gets nothing. */
   forget(): void;
-  /** Drops what comes on its connections, without a word to either side. New ones pass. */
+  /** Silently discards traffic on existing connections. New connections still work. */
   drop(): void;
 }
 
-/** Passes bytes to the port. */
+/** Starts a TCP proxy to port `to`. */
 async function router(t: TestContext, to: number): Promise<Router> {
   const pairs: { readonly client: Socket; readonly server: Socket }[] = [];
   const dropped = new Set<Socket>();
@@ -60,7 +60,7 @@ test('a peer that lost its connection and comes back is answered on the new one,
     () => stays.isConnected(returns.self) && returns.isConnected(stays.self),
     'connected',
   );
-  // What follows is no crossing of two first dials.
+  // Advance the clock, so that the next dial is not mistaken for a simultaneous first dial.
   laterMs = DIAL_TIMEOUT_MS + 1;
   const before = story.length;
   way.forget();

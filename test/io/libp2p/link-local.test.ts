@@ -1,4 +1,4 @@
-/** Goal: machines that have nothing but the addresses which their network cards give themselves can work together. */
+/** Nodes that have only link-local addresses can connect to each other. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { inOwnNetwork, noOwnNetwork } from './own-network.ts';

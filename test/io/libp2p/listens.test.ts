@@ -1,4 +1,6 @@
-/** Goal: a busy process is told from one that is gone, also when another node has its place by now. */
+/**
+ * A busy process is distinguished from a dead one, even if another node has taken over its port.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { NodeId } from '../../../src/core/lib/ids.ts';

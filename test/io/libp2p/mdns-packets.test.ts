@@ -1,4 +1,7 @@
-/** Goal: nodes of all versions understand each other by multicast DNS, and what others say there is left alone. */
+/**
+ * Nodes of all versions understand each other's mDNS packets, and packets of other services are
+ * ignored.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { decode, encode } from 'dns-packet';
@@ -16,7 +19,7 @@ const tag = serviceTag('skein');
 const self = nodeId('12D3KooWRdo3GLWPd6YBdr9CRAfr9vjF9wvqgiKDMnfx9b6H9k9q');
 const bytes = (text: string): Uint8Array => Buffer.from(text, 'base64');
 
-/** As nodes of commit 64ead81 say it. */
+/** Packets as sent by nodes of commit 64ead81. */
 const released = {
   question: bytes('AAAAAAABAAAAAAAADF9za2Vpbi1za2VpbgRfdWRwBWxvY2FsAAAMAAE='),
   answer: bytes(

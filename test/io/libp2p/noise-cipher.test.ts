@@ -1,4 +1,4 @@
-/** Goal: what our cipher says, that of the package reads, and the other way round; a changed bit is refused. */
+/** Our cipher and the package's decrypt each other's output, and a flipped bit is rejected. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { defaultCrypto } from '@libp2p/noise/crypto';
@@ -13,7 +13,7 @@ const key = fc.uint8Array({ minLength: 32, maxLength: 32 });
 const nonce = fc.uint8Array({ minLength: 12, maxLength: 12 });
 const ad = fc.uint8Array({ maxLength: 40 });
 
-/** As the muxer hands it on: a list of pieces. */
+/** Splits the bytes into a list of two pieces, as the muxer would pass them. */
 function inTwo(whole: Uint8Array, cut: number): never {
   return Object.assign([whole.subarray(0, cut), whole.subarray(cut)], {
     byteLength: whole.byteLength,

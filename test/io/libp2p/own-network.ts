@@ -1,4 +1,4 @@
-/** Real transports in a network that exists for one test only, with cards and addresses of its choice. */
+/** Runs real transports in a private network namespace with chosen interfaces and addresses. */
 import { spawnSync } from 'node:child_process';
 
 const ONE_CARD = [
@@ -9,15 +9,15 @@ const ONE_CARD = [
 ];
 const RUN_MS = 60_000;
 
-/** Why there can be no such network here, or false. */
+/** The reason why network namespaces are unavailable here, or false. */
 export const noOwnNetwork =
   spawnSync('unshare', ['-n', 'sh', '-c', ONE_CARD.join(' && ')]).status === 0
     ? false
     : 'a network of its own needs root and iproute2';
 
 /**
- * @param addresses of its network card `wan`.
- * @param program a module that may use what support.ts exports, and prints JSON.
+ * @param addresses The addresses of the interface `wan`.
+ * @param program The source of a module that may use the exports of support.ts and prints JSON.
  */
 export function inOwnNetwork(addresses: readonly string[], program: string): unknown {
   const setup = [

@@ -1,4 +1,4 @@
-/** The small deciding parts of the transport: hello, queue, addresses, outcomes, backoff. */
+/** Unit tests of the transport's pure parts: hello, queue, addresses, outcomes and backoff. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { encode } from 'cborg';

@@ -1,4 +1,4 @@
-/** A transport in a process of its own; `stop` stops it, after which the process must end by itself. */
+/** Runs a transport in a child process. After `stop`, the process must exit by itself. */
 import { makeTransport, silence } from './support.ts';
 
 const transport = await makeTransport({

@@ -1,4 +1,4 @@
-/** What only another process can show: SIGKILL, SIGSTOP. */
+/** Tests that need a separate process: SIGKILL and SIGSTOP. */
 import assert from 'node:assert/strict';
 import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,4 +1,7 @@
-/** The private network's cipher stays within its memory (src/io/libp2p/protector.ts says why that matters). */
+/**
+ * The private network's cipher stays within its memory. src/io/libp2p/protector.ts explains why
+ * that matters.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { MultiaddrConnection } from '@libp2p/interface';

@@ -1,9 +1,9 @@
-/** Goal: a machine whose network card has a public address tells it to others. */
+/** A node advertises the public address of a local interface. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { inOwnNetwork, noOwnNetwork } from './own-network.ts';
 
-/** Neither private nor set aside for documentation. */
+/** These addresses are neither private nor reserved for documentation. */
 const PUBLIC = ['192.0.1.7', '2a00:1450::7'] as const;
 
 test('it is the first that others are told to join by', { skip: noOwnNetwork }, () => {

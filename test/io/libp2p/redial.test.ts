@@ -1,4 +1,4 @@
-/** Goal: a process that is gone is known to be gone at once, also when its port was still open at the first question. */
+/** A dead process is detected quickly, even if its port was still open at the first dial. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { nodeId } from '../../../src/core/lib/ids.ts';
@@ -13,7 +13,9 @@ interface Answer {
   readonly afterMs: number;
 }
 
-/** Redials a peer that answers each attempt at once. Time passes when nothing else is left to do. */
+/**
+ * Redials a peer whose dials fail immediately. Virtual time advances when nothing else is pending.
+ */
 async function redialled(failures: readonly DialFailure[]): Promise<Answer> {
   let now = 0;
   let dials = 0;

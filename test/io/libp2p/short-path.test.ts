@@ -1,4 +1,7 @@
-/** The short path through libp2p's layers is taken with the installed versions, and mixes with the long way in any order. */
+/**
+ * The fast path is used with the installed libp2p versions, and can be interleaved with the normal
+ * path in any order.
+ */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
@@ -8,15 +11,15 @@ import { SHORT_PATH_BYTES_MAX, STREAM_WINDOW_BYTES } from '../../../src/io/libp2
 import type { Channel } from '../../../src/ports/transport.ts';
 import { makeTransport, silence, stopAll, until } from './support.ts';
 
-/** What stands between the two: it may cut or change what goes from the sender to the receiver. */
+/** A relay function that may split or modify the bytes from the sender to the receiver. */
 type Line = (bytes: Buffer, to: Socket) => void;
 
-/** A sender that reaches a receiver through a relay. Their channels `raft` and `work` are open. */
+/** Connects a sender to a receiver through a relay, with the `raft` and `work` channels open. */
 async function pair(t: TestContext) {
   const [sender, receiver] = [await makeTransport(), await makeTransport()];
   const world = {
     line: ((bytes, to) => void to.write(bytes)) as Line,
-    /** The relay's end of the way back. */
+    /** The relay's socket for the return direction. */
     back: undefined as Socket | undefined,
     got: [] as { channel: Channel; bytes: Buffer }[],
     downs: 0,
@@ -73,13 +76,14 @@ test('small frames pass through no buffer of libp2p, neither out nor in', async 
     await nextTurn();
   }
   await until(() => world.got.length === frames, 'all arrived');
-  // The long way has four calls for each frame. Some remain for identify, gossip and pings.
+  // The normal path makes four calls per frame. A few remain for identify, gossip and pings.
   for (const { mock } of longWays) assert.ok(mock.callCount() < frames, `${mock.callCount()}`);
 });
 
 test('small and large frames of all channels keep their order, wherever the line cuts them', async (t) => {
   const world = await pair(t);
-  // The end of each piece is kept back until the next turn, so that reads end inside of lengths, heads and tags.
+  // Hold back the end of each piece until the next turn, so that reads end inside lengths, headers
+  // and tags.
   let kept: Buffer = Buffer.alloc(0);
   let cuts = 0;
   world.line = (bytes, to) => {
@@ -135,7 +139,7 @@ test('small frames wait when the window is used up, and go on when it opens', as
 test('a small frame that was changed on the line is not delivered, and ends the connection', async (t) => {
   const world = await pair(t);
   world.line = (bytes, to) => {
-    // Whatever else travels with it is far shorter, so this bit is one of the message.
+    // All other traffic is much shorter, so the flipped bit is in the message.
     if (bytes.length > 4000) bytes[bytes.length >> 1]! ^= 1;
     to.write(bytes);
   };

@@ -52,7 +52,7 @@ export async function makeTransport(
   });
 }
 
-/** Events that nobody looks at. */
+/** Event handlers that do nothing. */
 export const silence = { message() {}, peerUp() {}, peerDown() {}, foreign() {}, gossip() {} };
 
 /** Stops transports when the test ends. */
@@ -66,7 +66,10 @@ interface Identity {
   readonly port: number;
 }
 
-/** Several real transports in this process; a crash is a stop, lost contact a port that accepts and says nothing. */
+/**
+ * Runs several real transports in this process. A crash is modelled as a stop, and lost contact as
+ * a port that accepts but never responds.
+ */
 export async function libp2pWorld(): Promise<ConformanceWorld> {
   const identities = new Map<string, Identity>();
   const transports: Libp2pTransport[] = [];
@@ -112,7 +115,7 @@ export function redial(
   return new Promise((resolve) => transport.redial(peer, lastBootId, resolve));
 }
 
-/** Asks again when the answer is too late: the machine may be busy with something else. */
+/** Retries `redial` after a timeout, because the test host may be busy. */
 export async function redialUntilReached(
   ...question: Parameters<typeof redial>
 ): Promise<RedialOutcome> {

@@ -1,4 +1,7 @@
-/** What is mended about libp2p from outside still fits the installed versions, and does what it is for. */
+/**
+ * The libp2p performance patches still apply to the installed versions and have the intended
+ * effect.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { MultiaddrConnection, Stream } from '@libp2p/interface';
@@ -13,7 +16,7 @@ import { makeTransport, silence, stopAll, until } from './support.ts';
 const FRAMES = 200;
 const FRAME_BYTES = 1000;
 
-/** Writes of the receiving side while FRAMES frames come in. */
+/** Counts the receiver's writes while it receives FRAMES frames. */
 async function answersTo(prepare: (stream: Stream) => void): Promise<number> {
   const [near, far] = multiaddrConnectionPair();
   const muxer = yamux({ enableKeepAlive: false })();

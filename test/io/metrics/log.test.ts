@@ -1,4 +1,4 @@
-/** Notes as log lines. */
+/** Tests how notes are written as log lines. */
 import assert from 'node:assert/strict';
 import { PassThrough } from 'node:stream';
 import test from 'node:test';

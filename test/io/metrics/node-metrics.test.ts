@@ -1,4 +1,4 @@
-/** Goal: what Prometheus is told is true, counted once in the cluster, and does not grow with what users make up. */
+/** Metrics are accurate, are counted once per cluster, and have bounded label cardinality. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { ReadyTimes } from '../../../src/io/metrics/ready-times.ts';

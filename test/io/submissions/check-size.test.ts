@@ -1,4 +1,4 @@
-/** Goal: a run is called small enough only if its parts are accepted. */
+/** A run passes the size check only if its parts are accepted. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import {
@@ -15,7 +15,7 @@ import { fakeSpec } from '../../support/fake-node.ts';
 function runWithCommands(count: number, commandLength: number): RunSpec {
   const names = Array.from({ length: count }, (_, index) => `m${index}`);
   const spec = fakeSpec(Object.fromEntries(names.map((name) => [name, []])));
-  // Each is another one: what several modules have in common is sent once.
+  // Make each command unique, because text that modules share is sent only once.
   const command = (name: string): string => `${name} ${'x'.repeat(commandLength)}`;
   return {
     ...spec,

@@ -1,4 +1,7 @@
-/** Goal: whoever has only the text of a pipeline learns all that can be known before it runs, and nothing is run or stored for it. */
+/**
+ * Validating a pipeline's text reports everything that is known before it runs, and neither runs
+ * nor stores anything.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { OfferedNode } from '../../../src/core/plan/explain/unplaceable.ts';
@@ -20,7 +23,7 @@ const nodes: readonly OfferedNode[] = new FakeNode(['anser', 'branta']).members.
     capabilities: { ...capabilities, tools: { git: '2.43' } },
   }),
 );
-/** Puts nothing, and says so if it is asked to. */
+/** A blob store that fails the test if it is used. */
 const place = new Proxy({} as BlobPlace, {
   get: (_target, method) => () => assert.fail(`${String(method)} was called`),
 });
@@ -53,7 +56,7 @@ modules:
     found.params.map(({ name, type, required, default: usual }) => [name, type, required, usual]),
     [
       ['src', 'file', true, null],
-      // Its default lies beside the file, which is elsewhere.
+      // The default is a path on the author's host, so the parameter is required.
       ['cover', 'file', true, 'cover.jpg'],
       ['crf', 'integer', false, 23],
       ['preset', 'string', false, 'fast'],

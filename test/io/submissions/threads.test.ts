@@ -1,4 +1,7 @@
-/** Goal: what a thread reads is what the node itself would have read, errors included; what is too much for the thread leaves the node alone. */
+/**
+ * A thread parses submissions exactly as the main thread would, including errors, and exceeding its
+ * limits does not affect the node.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
@@ -33,7 +36,7 @@ test('a thread reads what the node would have read', async () => {
     { spec: fakeSpec() },
     { pipeline: 'modules: { a: { run: "true" } }', priority: 9 },
     { pipeline: withFile, params: { src: { cid, name: 'a.txt' } } },
-    // What is wrong is wrong in the same words, with the same code, places and hints.
+    // Errors must have the same message, code, positions and hints.
     { pipeline: 'modules:\n  a: { rnu: "true" }\n', file: 'x.yaml' },
     { pipeline: 'modules: [', params: {} },
     { pipeline: withFile, params: { src: 'blob:bafyother' } },
