@@ -11,6 +11,8 @@ export const HTTP_CONNECTIONS_MAX = 1024;
 export const FIRST_REQUEST_MS_MAX = 10_000;
 /** The body of a login request, which unauthenticated clients may send. */
 export const LOGIN_BODY_BYTES_MAX = 8 * 1024;
+/** An `Idempotency-Key` header; only the library accepts longer request keys. @limit http */
+export const IDEMPOTENCY_KEY_LENGTH_MAX = 128;
 /** Open event streams on one node. @limit http */
 export const SSE_STREAMS_MAX = 256;
 /**

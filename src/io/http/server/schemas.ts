@@ -29,6 +29,7 @@ import { runRest, type RunRest } from '../../../records/run.ts';
 import { PACK_FILES_MAX } from '../../blobs/pack.ts';
 import {
   FETCH_WAIT_MS,
+  IDEMPOTENCY_KEY_LENGTH_MAX,
   LOG_TAIL_LINES_MAX,
   LOG_TEXT_LENGTH_MAX,
   PAGE_LIMIT_DEFAULT,
@@ -488,7 +489,10 @@ export const sequenceSchema = z.coerce.number().int().min(0).max(Number.MAX_SAFE
  */
 export const requestKeySchema = z
   .string()
-  .regex(/^("?)[A-Za-z0-9._:-]{1,128}\1$/, 'must be 1 to 128 letters, digits and . _ : -');
+  .regex(
+    new RegExp(`^("?)[A-Za-z0-9._:-]{1,${IDEMPOTENCY_KEY_LENGTH_MAX}}\\1$`),
+    `must be 1 to ${IDEMPOTENCY_KEY_LENGTH_MAX} letters, digits and . _ : -`,
+  );
 
 function record<T extends z.ZodType>(value: T, countMax: number): z.ZodRecord<z.ZodString, T> {
   return z
