@@ -8,7 +8,7 @@ import type { Cid } from '../../../src/core/lib/ids.ts';
 import { wholeFile } from '../../../src/io/blobs/layout.ts';
 import { shelfOf } from '../../../src/io/blobs/shelf.ts';
 import { BUNDLES_BYTES_MAX, BUNDLES_MAX } from '../../../src/io/executor/shared/limits.ts';
-import { SentBundles } from '../../../src/io/executor/node/sent-bundles.ts';
+import { SentBundles } from '../../../src/io/executor/drivers/function/sent-bundles.ts';
 import type { Execution } from '../../../src/ports/executor.ts';
 import { testBlobs, type TestBlobs } from '../../support/node-blobs.ts';
 import { bench, bundled, execution, temporaryFolder, type Bench } from './harness.ts';

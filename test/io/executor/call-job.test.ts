@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import test, { type TestContext } from 'node:test';
 import { CallJob, type JobHost } from '../../../src/io/executor/drivers/function/call-job.ts';
-import type { JobTools } from '../../../src/io/executor/supervisor/job.ts';
+import type { JobTools } from '../../../src/io/executor/drivers/job.ts';
 import { MemoryUse } from '../../../src/io/executor/process/memory-watch.ts';
 import type { CallHead, EndHead } from '../../../src/io/executor/shared/messages.ts';
-import { StopSignals } from '../../../src/io/executor/supervisor/stop-signals.ts';
-import { SupervisorFolder } from '../../../src/io/executor/supervisor/supervisor-directory.ts';
+import { StopSignals } from '../../../src/io/executor/process/stop-signals.ts';
+import { SupervisorFolder } from '../../../src/io/executor/workdir/supervisor-directory.ts';
 import { temporaryFolder } from './harness.ts';
 
 /** Runs a function that had too little memory up to what `end` says of it. */

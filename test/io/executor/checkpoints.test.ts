@@ -11,7 +11,7 @@ import type {
   Outcome,
 } from '../../../src/core/cell/spec/types.ts';
 import { shelfOf } from '../../../src/io/blobs/shelf.ts';
-import { Checkpoints } from '../../../src/io/executor/workdir/checkpoints.ts';
+import { Checkpoints } from '../../../src/io/executor/hooks/checkpoint.ts';
 import type { FileShelf } from '../../../src/io/executor/node/files.ts';
 import { testBlobs, type TestBlobs } from '../../support/node-blobs.ts';
 import { bench, bundled, command, temporaryFolder, until, type Bench } from './harness.ts';

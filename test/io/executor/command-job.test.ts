@@ -10,8 +10,8 @@ import type { EndHead, RunHead } from '../../../src/io/executor/shared/messages.
 import { PipeStock } from '../../../src/io/executor/process/output-pipe.ts';
 import { ProcessKiller } from '../../../src/io/executor/process/process-killer.ts';
 import { findShell } from '../../../src/io/executor/drivers/command/shell.ts';
-import { StopSignals } from '../../../src/io/executor/supervisor/stop-signals.ts';
-import { SupervisorFolder } from '../../../src/io/executor/supervisor/supervisor-directory.ts';
+import { StopSignals } from '../../../src/io/executor/process/stop-signals.ts';
+import { SupervisorFolder } from '../../../src/io/executor/workdir/supervisor-directory.ts';
 import { temporaryFolder } from './harness.ts';
 
 interface Lab {

@@ -27,7 +27,7 @@ import type { ProcessExecutor } from '../../../src/io/executor/node/executor.ts'
 import type { FileShelf } from '../../../src/io/executor/node/files.ts';
 import { FILES_PER_LINE } from '../../../src/io/executor/shared/limits.ts';
 import { Placer } from '../../../src/io/executor/workdir/place-files.ts';
-import { placeInputs } from '../../../src/io/executor/workdir/place-inputs.ts';
+import { placeInputs } from '../../../src/io/executor/hooks/inputs.ts';
 import type { Execution, ExecutionInput } from '../../../src/ports/executor.ts';
 import { BLOB_BYTES_MAX } from '../../../src/protocol/limits.ts';
 import { testBlobs, type TestBlobs } from '../../support/node-blobs.ts';

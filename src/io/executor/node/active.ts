@@ -7,7 +7,7 @@ import { ERROR_MESSAGE_BYTES_MAX } from '../shared/limits.ts';
 import type { CachedHead, CancelHead, TakenFile } from '../shared/messages.ts';
 import type { KeptLog, LiveLog } from '../process/output-log.ts';
 import type { Times } from './outcome.ts';
-import type { RegisteredCall } from '../drivers/function/registered.ts';
+import type { RegisteredCall } from '../drivers/registered/driver.ts';
 import { clipText } from '../shared/tail.ts';
 
 export interface Active {

@@ -5,7 +5,7 @@ import type { ModuleSpec } from '../../../core/cell/spec/types.ts';
 import type { Execution } from '../../../ports/executor.ts';
 import { evaluatedItem, type EvaluateEnv } from '../shared/environment.ts';
 import type { RunHead } from '../shared/messages.ts';
-import { needsOf } from '../drivers/function/registered.ts';
+import { needsOf } from '../drivers/registered/driver.ts';
 
 /**
  * Environment of the pipeline and the module, with expressions resolved.

@@ -15,7 +15,7 @@ import { commandEnvironment } from '../shared/environment.ts';
 import type { ExecutorInit } from './executor.ts';
 import { recordAll, recordCaches, type FileShelf } from './files.ts';
 import { folderSize } from '../workdir/directory-size.ts';
-import { stopMessage } from '../supervisor/job.ts';
+import { stopMessage } from '../drivers/job.ts';
 import { keepCheckpoint } from './store-checkpoint.ts';
 import { GRACE_MS, LAUNCHERS_MAX, POOLED_PER_CORE } from '../shared/limits.ts';
 import type { Line } from '../shared/lines.ts';
@@ -34,7 +34,7 @@ import type {
 } from '../shared/messages.ts';
 import type { KeptLog } from '../process/output-log.ts';
 import { outcomeOfLine } from './outcome.ts';
-import { SentBundles } from './sent-bundles.ts';
+import { SentBundles } from '../drivers/function/sent-bundles.ts';
 import { SupervisorLink } from './supervisor-link.ts';
 import { contextOf, headOf, tellsMemory } from './execution-message.ts';
 import { toldCaches, toldFiles } from './file-sender.ts';

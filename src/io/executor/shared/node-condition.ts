@@ -3,7 +3,7 @@
  * node takes nothing for a while), or the module failed. All that carries out executions asks here.
  */
 import { isSkeinError, type ErrorCode } from '../../../errors.ts';
-import type { SupervisorFolder } from '../supervisor/supervisor-directory.ts';
+import type { SupervisorFolder } from '../workdir/supervisor-directory.ts';
 
 /** What a node runs out of, whatever the module: another node may have it, and this one later. */
 const lacks: Readonly<Record<string, string>> = {

@@ -18,7 +18,7 @@ import { CallJob } from '../drivers/function/call-job.ts';
 import { CommandJob } from '../drivers/command/command-job.ts';
 import { HeardFiles } from './file-receiver.ts';
 import { HostPool } from '../drivers/function/host-pool.ts';
-import type { Job, JobEnd, JobTools } from './job.ts';
+import type { Job, JobEnd, JobTools } from '../drivers/job.ts';
 import { Launchers } from '../drivers/command/launchers.ts';
 import {
   FILES_PER_LINE,
@@ -47,8 +47,8 @@ import { ProcessKiller } from '../process/process-killer.ts';
 import { ProcessTable } from '../process/process-table.ts';
 import { findPerl, findShell } from '../drivers/command/shell.ts';
 import { keepSpareDescriptors } from '../process/spare-descriptors.ts';
-import { StopSignals } from './stop-signals.ts';
-import { SupervisorFolder } from './supervisor-directory.ts';
+import { StopSignals } from '../process/stop-signals.ts';
+import { SupervisorFolder } from '../workdir/supervisor-directory.ts';
 import { supervisorFolder } from '../workdir/working-directory.ts';
 
 /** Daemons of modules that have ended are looked for so soon after the end, and never for more than 5 % of the time. */

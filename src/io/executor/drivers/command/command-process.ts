@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { constants } from 'node:os';
 import type { Progress } from '../../../../ports/executor.ts';
-import { treeOf, type JobTools } from '../../supervisor/job.ts';
+import { treeOf, type JobTools } from '../job.ts';
 import type { LaunchRequest } from './launcher-program.ts';
 import type { CommandEnd } from './launcher.ts';
 import type { Launchers } from './launchers.ts';

@@ -10,15 +10,15 @@ import {
   starvedMessage,
   stoppedFromOutsideMessage,
   type JobTools,
-} from '../../supervisor/job.ts';
-import type { JobFiles } from '../../workdir/job-files.ts';
+} from '../job.ts';
+import type { JobFiles } from '../job-files.ts';
 import type { CommandExit } from './launcher.ts';
 import type { MemoryUse } from '../../process/memory-watch.ts';
 import type { RunHead, TakenFile } from '../../shared/messages.ts';
 import { lackAtEnd } from '../../shared/node-condition.ts';
 import { hasMarkBeforeProgram, whyNotExecuted } from './exec-failure.ts';
 import { readOutput } from '../../workdir/output-file.ts';
-import { endedByStopSignal, SIGNAL_SPREAD_MS } from '../../supervisor/stop-signals.ts';
+import { endedByStopSignal, SIGNAL_SPREAD_MS } from '../../process/stop-signals.ts';
 
 export interface Verdict {
   /** '' = succeeded. */

@@ -6,7 +6,7 @@ import { performance } from 'node:perf_hooks';
 import { encodeRequest, launcherProgram, type LaunchRequest } from './launcher-program.ts';
 import { Launcher, type CommandEnd } from './launcher.ts';
 import { LAUNCHER_IDLE_MS, LAUNCHER_RETRY_MS } from '../../shared/limits.ts';
-import type { StopSignals } from '../../supervisor/stop-signals.ts';
+import type { StopSignals } from '../../process/stop-signals.ts';
 
 export interface LaunchersInit {
   /** undefined = there is none, and so there are no launchers. */

@@ -21,9 +21,9 @@ import {
   starvedMessage,
   stopMessage,
   stoppedFromOutsideMessage,
-} from '../../supervisor/job.ts';
-import type { Job, JobEnd, JobTools } from '../../supervisor/job.ts';
-import { JobFiles } from '../../workdir/job-files.ts';
+} from '../job.ts';
+import type { Job, JobEnd, JobTools } from '../job.ts';
+import { JobFiles } from '../job-files.ts';
 import { TIMER_MS_MAX } from '../../shared/limits.ts';
 import { memoryOf, type MemoryUse } from '../../process/memory-watch.ts';
 import type { CallHead, CancelMode, EndHead, TakenFile } from '../../shared/messages.ts';

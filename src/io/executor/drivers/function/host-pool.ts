@@ -9,7 +9,7 @@ import { availableParallelism } from 'node:os';
 import { performance } from 'node:perf_hooks';
 import { BundleFolder } from './bundle-directory.ts';
 import type { CallJob } from './call-job.ts';
-import type { JobTools } from '../../supervisor/job.ts';
+import type { JobTools } from '../job.ts';
 import { HOST_EXECUTIONS_MAX, HOST_IDLE_MS } from '../../shared/limits.ts';
 import { codeOfError, messageOfError } from '../../shared/node-condition.ts';
 import { PooledHost } from './pooled-host.ts';

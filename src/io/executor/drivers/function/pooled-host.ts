@@ -7,7 +7,7 @@ import { Socket } from 'node:net';
 import type { ErrorCode } from '../../../../errors.ts';
 import { programPath } from '../../../../programs.ts';
 import type { CallJob, JobHost } from './call-job.ts';
-import { treeOf, type JobTools } from '../../supervisor/job.ts';
+import { treeOf, type JobTools } from '../job.ts';
 import { HOST_LINE_LENGTH_MAX, KILL_WAIT_MS } from '../../shared/limits.ts';
 import { LineReader, LineWriter } from '../../shared/lines.ts';
 import type { Line } from '../../shared/lines.ts';

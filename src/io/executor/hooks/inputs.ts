@@ -4,8 +4,8 @@ import { SOURCE_VARIABLE } from '../../../core/cell/spec/source.ts';
 import { SkeinError } from '../../../errors.ts';
 import { sameOnWindows, windowsProblem } from '../../../protocol/tree-codec.ts';
 import type { PlacedInput } from '../shared/messages.ts';
-import { placeOf, Placer } from './place-files.ts';
-import { placeSource } from './place-source.ts';
+import { placeOf, Placer } from '../workdir/place-files.ts';
+import { placeSource } from './source.ts';
 
 /** Inputs in their places. */
 export interface Placement {

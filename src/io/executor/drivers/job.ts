@@ -2,8 +2,8 @@
 import { sizeText } from '../../../core/lib/size-text.ts';
 import type { ErrorCode } from '../../../errors.ts';
 import type { Progress } from '../../../ports/executor.ts';
-import type { CheckpointTools } from '../workdir/checkpoints.ts';
-import type { Launchers } from '../drivers/command/launchers.ts';
+import type { CheckpointTools } from '../hooks/checkpoint.ts';
+import type { Launchers } from './command/launchers.ts';
 import type { MemoryWatch } from '../process/memory-watch.ts';
 import type { CachedHead, CancelMode, InitHead, TakenFile } from '../shared/messages.ts';
 import { codeOfError, messageOfError } from '../shared/node-condition.ts';
@@ -11,9 +11,9 @@ import type { KeptLog, LiveLog, OutputLog } from '../process/output-log.ts';
 import type { PipeStock } from '../process/output-pipe.ts';
 import type { ProcessKiller } from '../process/process-killer.ts';
 import type { TreeQuery } from '../process/process-table.ts';
-import type { Shell } from '../drivers/command/shell.ts';
-import type { StopSignals } from './stop-signals.ts';
-import type { SupervisorFolder } from './supervisor-directory.ts';
+import type { Shell } from './command/shell.ts';
+import type { StopSignals } from '../process/stop-signals.ts';
+import type { SupervisorFolder } from '../workdir/supervisor-directory.ts';
 import { OutputProblem } from '../workdir/find-outputs.ts';
 
 export interface Job {

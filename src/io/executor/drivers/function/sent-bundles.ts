@@ -1,8 +1,8 @@
 /** Which bundles the supervisor has: each is sent once, and those that no module asked for lately are dropped when there are too many. */
-import type { FilesRef } from '../../../core/cell/spec/types.ts';
-import type { FileShelf } from './files.ts';
-import { BUNDLES_BYTES_MAX, BUNDLES_MAX } from '../shared/limits.ts';
-import type { BundleHead } from '../shared/messages.ts';
+import type { FilesRef } from '../../../../core/cell/spec/types.ts';
+import type { FileShelf } from '../../node/files.ts';
+import { BUNDLES_BYTES_MAX, BUNDLES_MAX } from '../../shared/limits.ts';
+import type { BundleHead } from '../../shared/messages.ts';
 
 export interface SentBundlesInit {
   readonly send: (kind: 'bundle' | 'drop', head: BundleHead, body?: string) => void;

@@ -1,5 +1,5 @@
 /** The caches of one execution in the supervisor: unpacked before it begins, packed when it has ended. */
-import { packCache, unpackCache } from './cache-archive.ts';
+import { packCache, unpackCache } from '../workdir/cache-archive.ts';
 import type { CacheHead, CachedHead } from '../shared/messages.ts';
 
 export class JobCaches {

@@ -1,5 +1,5 @@
 /** Timeouts for very many short executions: one timer in all, exact to TICK_MS, adding and removing in constant time. */
-import type { Clock, Timer } from '../../../ports/clock.ts';
+import type { Clock, Timer } from '../../../../ports/clock.ts';
 
 const TICK_MS = 50;
 

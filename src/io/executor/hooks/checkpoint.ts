@@ -14,7 +14,7 @@ import { copyWithHoles } from '../../disk/holes.ts';
 import { readMarks } from '../../file-marks.ts';
 import { inParallel } from '../../in-parallel.ts';
 import { CHECKPOINT_AGAIN_MS, FILE_LIST_LENGTH_MAX } from '../shared/limits.ts';
-import { placeOf, Placer } from './place-files.ts';
+import { placeOf, Placer } from '../workdir/place-files.ts';
 import type { CheckpointHead, CheckpointTaken, TakenFile } from '../shared/messages.ts';
 
 /** What the supervisor has for all of its jobs. */

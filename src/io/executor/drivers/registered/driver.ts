@@ -11,11 +11,11 @@ import type { Execution, LogPiece, Progress } from '../../../../ports/executor.t
 import type { Json } from '../../../../core/cell/spec/types.ts';
 import type { ModuleContext, ModuleFunction } from '../../../../ports/module-function.ts';
 import { plainSuccess } from '../../../../core/cell/state/dependency-results.ts';
-import { stopMessage } from '../../supervisor/job.ts';
+import { stopMessage } from '../job.ts';
 import { progressOf } from '../../workdir/progress-file.ts';
 import { Tail } from '../../shared/tail.ts';
 import { thrownMessage } from '../../shared/thrown.ts';
-import { TimeoutWheel } from '../../node/timeout-wheel.ts';
+import { TimeoutWheel } from './timeout-wheel.ts';
 import { valuesOfReturn } from '../../shared/values.ts';
 import type { Values, ValuesResult } from '../../shared/values.ts';
 

@@ -8,9 +8,9 @@ import { availableParallelism } from 'node:os';
 import { setImmediate } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import { programPath } from '../../../programs.ts';
-import { copySmall } from './copy-small.ts';
+import { copySmall } from '../workdir/copy-small.ts';
 import type { PlacedFile } from '../shared/messages.ts';
-import { placeOf, Placer } from './place-files.ts';
+import { placeOf, Placer } from '../workdir/place-files.ts';
 
 /** So many files are copied here, some in each turn of the loop; for more of them threads are worth their start. */
 const ALONE_MAX = 2000;

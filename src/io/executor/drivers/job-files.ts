@@ -4,18 +4,18 @@ import { mkdir, rm } from 'node:fs/promises';
 import { SOURCE_VARIABLE } from '../../../core/cell/spec/source.ts';
 import { assert } from '../../../core/lib/assert.ts';
 import { removeTree } from '../../disk/remove-tree.ts';
-import type { JobTools } from '../supervisor/job.ts';
-import { JobCaches } from './job-caches.ts';
-import { placeInputs, type Placement } from './place-inputs.ts';
-import { takeOutputs } from './collect-outputs.ts';
-import { checkpointsOf, type Checkpoints, type CheckpointTools } from './checkpoints.ts';
+import type { JobTools } from './job.ts';
+import { JobCaches } from '../hooks/caches.ts';
+import { placeInputs, type Placement } from '../hooks/inputs.ts';
+import { takeOutputs } from '../hooks/outputs.ts';
+import { checkpointsOf, type Checkpoints, type CheckpointTools } from '../hooks/checkpoint.ts';
 import type { CallHead, CallPlace, RunHead, TakenFile } from '../shared/messages.ts';
 import {
   commandFolder,
   makeWorkFolder,
   removeWorkFolder,
   type WorkFolder,
-} from './working-directory.ts';
+} from '../workdir/working-directory.ts';
 
 type FilesOfHead = Pick<
   CallHead | RunHead,

@@ -5,7 +5,12 @@ import type { FileMarks, OutputSpec } from '../../../core/cell/spec/types.ts';
 import { copyWithHoles } from '../../disk/holes.ts';
 import { readMarks } from '../../file-marks.ts';
 import { inParallel } from '../../in-parallel.ts';
-import { NothingFound, OutputFinder, OutputProblem, type FoundOutput } from './find-outputs.ts';
+import {
+  NothingFound,
+  OutputFinder,
+  OutputProblem,
+  type FoundOutput,
+} from '../workdir/find-outputs.ts';
 import { FILE_LIST_LENGTH_MAX } from '../shared/limits.ts';
 import type { TakenFile } from '../shared/messages.ts';
 

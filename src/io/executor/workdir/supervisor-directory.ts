@@ -5,7 +5,7 @@
 import { closeSync, existsSync, mkdirSync, openSync } from 'node:fs';
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
-import { RoomLately } from '../workdir/disk-pressure.ts';
+import { RoomLately } from './disk-pressure.ts';
 
 export class SupervisorFolder {
   readonly path: string;
