@@ -124,13 +124,11 @@ function sent(used: readonly string[] = []): {
 } {
   const said: string[] = [];
   const bundles = new SentBundles({
-    send: (kind, { hash, file }) =>
-      said.push(`${kind} ${hash}${file === undefined ? '' : ` ${file}`}`),
-    shelf: () => ({
-      pathOf: (cid) => `/blobs/${cid}`,
-      takeFiles: () => Promise.reject(new Error()),
-      takeBytes: () => Promise.reject(new Error()),
-    }),
+    send: ({ hash, file, drop }) =>
+      said.push(
+        `${drop === true ? 'drop' : 'bundle'} ${hash}${file === undefined ? '' : ` ${file}`}`,
+      ),
+    pathOf: (cid) => `/blobs/${cid}`,
     inUse: () => new Set(used),
   });
   return {

@@ -4,7 +4,8 @@ import test, { type TestContext } from 'node:test';
 import { CallJob, type JobHost } from '../../../src/io/executor/drivers/function/call-job.ts';
 import type { JobTools } from '../../../src/io/executor/drivers/job.ts';
 import { MemoryUse } from '../../../src/io/executor/process/memory-watch.ts';
-import type { CallHead, EndHead } from '../../../src/io/executor/shared/messages.ts';
+import type { CallHead } from '../../../src/io/executor/drivers/function/messages.ts';
+import type { EndHead } from '../../../src/io/executor/shared/messages.ts';
 import { StopSignals } from '../../../src/io/executor/process/stop-signals.ts';
 import { SupervisorFolder } from '../../../src/io/executor/workdir/supervisor-directory.ts';
 import { temporaryFolder } from './harness.ts';
@@ -25,6 +26,7 @@ function starved(
     onLive: () => {},
   };
   const call: CallHead = {
+    driver: 'bundle',
     bundle: 'b',
     export: 'f',
     sourceName: 'f.ts',
@@ -35,12 +37,14 @@ function starved(
     outputs: [],
     ...head,
   };
-  const job = new CallJob(1, call, JSON.stringify(call), '{}', tools as JobTools);
   const host: JobHost = { abort: () => {}, kill: () => {} };
-  job.prepare(() => {
-    job.startOn(host, Object.assign(new MemoryUse(1, true), { starved: true }));
-    end(job);
-  });
+  new CallJob(1, call, JSON.stringify(call), tools as JobTools, {
+    call(job) {
+      job.startOn(host, Object.assign(new MemoryUse(1, true), { starved: true }));
+      end(job);
+    },
+    forget: () => {},
+  }).start('{}');
   return promise;
 }
 

@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { existsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test, { type TestContext } from 'node:test';
-import { CommandJob } from '../../../src/io/executor/drivers/command/command-job.ts';
+import { CommandJob, type RunHead } from '../../../src/io/executor/drivers/command/command-job.ts';
 import { Launchers } from '../../../src/io/executor/drivers/command/launchers.ts';
 import { MemoryWatch } from '../../../src/io/executor/process/memory-watch.ts';
-import type { EndHead, RunHead } from '../../../src/io/executor/shared/messages.ts';
+import type { EndHead } from '../../../src/io/executor/shared/messages.ts';
 import { PipeStock } from '../../../src/io/executor/process/output-pipe.ts';
 import { ProcessKiller } from '../../../src/io/executor/process/process-killer.ts';
 import { findShell } from '../../../src/io/executor/drivers/command/shell.ts';
@@ -30,6 +30,7 @@ function lab(
   const { promise: ended, resolve } = Promise.withResolvers<EndHead>();
   const ends: EndHead[] = [];
   const run: RunHead = {
+    driver: 'run',
     command,
     env: {},
     timeoutMs: 0,
@@ -64,6 +65,9 @@ function lab(
     }),
     killer: new ProcessKiller(),
     memory,
+    jobs: new Map(),
+    notify: () => {},
+    onFatal: () => {},
     onEnd: (_id, text) => {
       const end = JSON.parse(text) as EndHead;
       ends.push(end);
@@ -90,7 +94,7 @@ test('a command that is cancelled before its start has no process', async (t) =>
   const { job, ended } = lab(t, 'true');
   job.cancel('now', 'MODULE_FENCED');
   assert.equal((await ended).code, 'MODULE_FENCED');
-  assert.equal(job.pid, undefined);
+  assert.equal(job.processGroup, undefined);
 });
 
 test('the first reason to end a command stands, however often it is told to end', async (t) => {

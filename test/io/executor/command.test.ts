@@ -231,28 +231,6 @@ test('a timeout ends the command, and its whole group has the grace time to tidy
   assert.ok(outcome.durationMs >= 290 && outcome.durationMs < 2_000, `${outcome.durationMs} ms`);
 });
 
-test('what ignores SIGTERM is killed after the grace time; "now" does not wait for it', async (t) => {
-  const { run, executor } = bench(t, { graceMs: 300 });
-  const stubborn = 'trap "" TERM; while true; do sleep 0.05; done';
-  const slow = command(stubborn);
-  const slowly = run(slow);
-  await run(command('sleep 0.1'));
-  const from = performance.now();
-  executor.cancel(slow.fence, 'grace', 'MODULE_CANCELLED');
-  assert.equal((await slowly).error?.code, 'MODULE_CANCELLED');
-  const tookMs = performance.now() - from;
-  assert.ok(tookMs >= 290 && tookMs < 3_000, `${tookMs} ms`);
-
-  const fast = command(stubborn, { spec: { effectful: true } });
-  const quickly = run(fast);
-  await run(command('sleep 0.1'));
-  executor.cancel(fast.fence, 'now', 'MODULE_FENCED');
-  executor.cancel(fast.fence, 'grace', 'MODULE_CANCELLED');
-  executor.cancel(12345678, 'now', 'MODULE_CANCELLED');
-  assert.equal((await quickly).error?.code, 'MODULE_FENCED');
-  assert.deepEqual(executor.running(), []);
-});
-
 test('a module may have a grace time of its own', async (t) => {
   const { run } = bench(t, { graceMs: 100 });
   const tidying = 'trap "sleep 0.5; echo tidied; exit 0" TERM; sleep 60 & wait';

@@ -7,7 +7,8 @@ import { createHash } from 'node:crypto';
 import type { ModuleAction, ModuleSpec, Outcome } from '../../../src/core/cell/spec/types.ts';
 import type { RunId } from '../../../src/core/lib/ids.ts';
 import { createExecutor } from '../../../src/io/executor/node/executor.ts';
-import type { ExecutorInit, ProcessExecutor } from '../../../src/io/executor/node/executor.ts';
+import type { ExecutorInit } from '../../../src/io/executor/node/executor-init.ts';
+import type { ProcessExecutor } from '../../../src/io/executor/node/executor.ts';
 import {
   LAUNCHER_NAME,
   launcherProgram,

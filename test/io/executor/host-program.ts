@@ -1,36 +1,35 @@
 /**
- * A node in small, for tests that kill or stop it: an executor with the modules named on the command line. SIGUSR2 sets
- * the fence deadline. With LAUNCHED in the environment launchers start its commands.
+ * A minimal node for tests that kill or pause one: `host-program.ts WORK_DIR FIXTURE PIDS [PIDS]`.
+ * It runs the fixture's `stubborn` action, and an effectful copy if a second file is given. SIGUSR2
+ * sets the fence deadline to one second from now. It reports to its parent over IPC.
  */
 import { createExecutor } from '../../../src/io/executor/node/executor.ts';
-import { bundled, command, realClock, withLaunchers } from './harness.ts';
+import { fixtures, functions } from './conformance/fixtures.ts';
+import { realClock } from './harness.ts';
 
-const [workDir = '', deadlineMs = '0', ...scripts] = process.argv.slice(2);
+const [workDir = '', name, ...pidFiles] = process.argv.slice(2);
+const fixture = Object.values(fixtures)
+  .flat()
+  .find((each) => each.name === name)!;
 const executor = createExecutor({
   workDir,
   nodeName: 'node-a',
   nodeId: 'peer-a',
   clock: realClock,
   observer: { notify: () => {} },
+  registered: functions,
 });
 await executor.warmUp();
-if (process.env['LAUNCHED'] !== undefined) await withLaunchers(executor, 3);
+await fixture.prepare?.(executor);
 process.on('SIGUSR2', () => {
-  executor.setFenceDeadline(performance.now() + Number(deadlineMs));
-  setImmediate(() => process.stdout.write('{}\n'));
+  executor.setFenceDeadline(performance.now() + 1_000);
+  setImmediate(() => process.send!({}));
 });
-for (const script of scripts) {
-  const kind = script.slice(0, script.indexOf(':'));
-  const text = script.slice(kind.length + 1);
-  const options = { spec: { effectful: kind.startsWith('effectful') } };
+for (const [index, PIDS] of pidFiles.entries())
   executor.start(
-    kind.endsWith('-bundle') ? bundled(text, 'run', options) : command(text, options),
-    (outcome) => {
-      process.stdout.write(
-        `${JSON.stringify({ script, outcome, supervisor: executor.supervisorPid })}\n`,
-      );
-    },
+    fixture.execution('stubborn', { env: { PIDS }, spec: { effectful: index === 1 } }),
+    ({ error }) => process.send!({ code: error?.code }),
   );
-}
-process.stdout.write(`${JSON.stringify({ supervisor: executor.supervisorPid })}\n`);
+process.send!({ supervisor: executor.supervisorPid });
+process.on('disconnect', () => process.exit());
 setInterval(() => {}, 1000);

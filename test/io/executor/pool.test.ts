@@ -1,11 +1,11 @@
 /** Functions of bundles in pooled processes. */
 import assert from 'node:assert/strict';
-import { mkdirSync, readdirSync, readFileSync, rmdirSync } from 'node:fs';
+import { mkdirSync, readdirSync, rmdirSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import test from 'node:test';
 import { plainSuccess } from '../../../src/core/cell/state/dependency-results.ts';
-import { bench, bundled, lives, temporaryFolder, until } from './harness.ts';
+import { bench, bundled, lives, until } from './harness.ts';
 
 const steps = `
   import { spawn } from 'node:child_process';
@@ -25,7 +25,6 @@ const steps = `
   export const rejects = async () => { Promise.reject(new Error('nobody awaits')); await new Promise(() => {}); };
   export const dies = () => process.kill(process.pid, 'SIGSEGV');
   export const polite = ({ signal }) => new Promise((done, fail) => signal.addEventListener('abort', () => { console.log('aborted', signal.reason.code); fail(signal.reason); }));
-  export const stubborn = ({ env }) => { writeFileSync(env.PIDS, process.pid + ' ' + spawn('sleep', ['1000'], { detached: true }).pid); while (true) {} };
   export const child = () => new Promise((done) => spawn('sh', ['-c', 'echo from a child'], { stdio: 'inherit' }).on('close', () => done()));
   export const flood = () => { for (let i = 0; i < 200000; i++) console.log('line ' + i); };
   export const number = 7;
@@ -136,26 +135,6 @@ test('a process is used again, for one execution at a time, and never for anothe
   const many = await Promise.all(Array.from({ length: 9 }, () => run(bundled(steps, 'slowPid'))));
   const pids = new Set(many.map((outcome) => outcome.values['value']));
   assert.ok(pids.size >= 2 && pids.size <= 3, `${pids.size} processes`);
-});
-
-test('cancel aborts the signal; what does not listen is killed with its children', async (t) => {
-  const { run, executor } = bench(t, { graceMs: 300, maxPooled: 2 });
-  const polite = bundled(steps, 'polite');
-  const politely = run(polite);
-  await run(bundled(steps, 'pid'));
-  executor.cancel(polite.fence, 'grace', 'MODULE_CANCELLED');
-  const cancelled = await politely;
-  assert.equal(cancelled.error?.code, 'MODULE_CANCELLED');
-  assert.equal(cancelled.tail, 'aborted MODULE_CANCELLED\n');
-  const pids = join(temporaryFolder(t), 'pids');
-  const stubborn = await run(
-    bundled(steps, 'stubborn', { env: { PIDS: pids }, spec: { timeoutMs: 200 } }),
-  );
-  assert.equal(stubborn.error?.code, 'MODULE_TIMEOUT');
-  assert.ok(stubborn.durationMs >= 450 && stubborn.durationMs < 5_000, `${stubborn.durationMs} ms`);
-  const [hostPid = 0, childPid = 0] = readFileSync(pids, 'utf8').split(' ').map(Number);
-  assert.deepEqual([lives(hostPid), lives(childPid)], [false, false]);
-  assert.ok((await run(bundled(steps, 'pid'))).ok);
 });
 
 test('what waits for a process can be cancelled too', async (t) => {

@@ -85,38 +85,6 @@ test('failures', async (t) => {
     unknown.error?.message ?? '',
     /no registered function "absent"; registered are big, fails, hostile, hostileLater, rejects/,
   );
-  const effectful = await run(registered('big', { spec: { effectful: true } }));
-  assert.match(effectful.error?.message ?? '', /may not be effectful/);
-});
-
-test('cancel and timeout report at once and abort the signal; the late result is dropped', async (t) => {
-  const reasons: string[] = [];
-  let finish: (value: unknown) => void = () => {};
-  const { run, executor } = bench(t, {
-    registered: {
-      hangs: ({ signal }) => {
-        signal.addEventListener('abort', () =>
-          reasons.push((signal.reason as { code: string }).code),
-        );
-        return new Promise((resolve) => (finish = resolve));
-      },
-    },
-  });
-  const hanging = registered('hangs');
-  const ended = run(hanging);
-  await new Promise((resolve) => setImmediate(resolve));
-  assert.deepEqual(executor.running(), [hanging.fence]);
-  executor.cancel(hanging.fence, 'grace', 'MODULE_CANCELLED');
-  assert.deepEqual(executor.running(), []);
-  finish({ late: true });
-  assert.deepEqual((await ended).error?.code, 'MODULE_CANCELLED');
-  const timedOut = await run(registered('hangs', { spec: { timeoutMs: 60 } }));
-  assert.deepEqual(timedOut.error, {
-    code: 'MODULE_TIMEOUT',
-    message: 'ran longer than its timeout of 0.06 s',
-  });
-  finish(1);
-  assert.deepEqual(reasons, ['MODULE_CANCELLED', 'MODULE_TIMEOUT']);
 });
 
 test('thousands at once: each is done once, and the event loop gets its turns', async (t) => {

@@ -1,66 +1,13 @@
-/** The supervisor: what lives on when the node dies, hangs, or when the supervisor itself dies. */
+/** The supervisor's own deadline handling, signals and death. conformance/ covers the death of the node. */
 import assert from 'node:assert/strict';
-import { execFileSync, spawn } from 'node:child_process';
-import type { ChildProcess } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
 import type { TestContext } from 'node:test';
-import { fileURLToPath } from 'node:url';
-import type { Outcome } from '../../../src/core/cell/spec/types.ts';
-import {
-  bench,
-  bundled,
-  command,
-  hasLaunchers,
-  launchersOf,
-  lives,
-  temporaryFolder,
-  until,
-} from './harness.ts';
+import { bench, bundled, command, lives, temporaryFolder, until } from './harness.ts';
 
 const skip = process.platform === 'linux' ? false : 'needs /proc';
-const hostProgram = fileURLToPath(new URL('./host-program.ts', import.meta.url));
-
-/** Who starts the commands of a test. */
-const starters = [
-  { by: 'the supervisor', env: {}, skip },
-  { by: 'launchers', env: { LAUNCHED: '' }, skip: hasLaunchers ? false : 'needs launchers' },
-] as const;
-type Starter = (typeof starters)[number];
-
-interface Line {
-  readonly supervisor?: number;
-  readonly script?: string;
-  readonly outcome?: Outcome;
-}
-
-interface Host {
-  readonly child: ChildProcess;
-  readonly supervisor: number;
-  readonly workDir: string;
-  readonly lines: Line[];
-}
-
-async function startHost(
-  t: TestContext,
-  deadlineMs: number,
-  scripts: string[],
-  { env }: Starter,
-): Promise<Host> {
-  const workDir = temporaryFolder(t);
-  const child = spawn(process.execPath, [hostProgram, workDir, String(deadlineMs), ...scripts], {
-    env: { ...process.env, ...env },
-    stdio: ['ignore', 'pipe', 'inherit'],
-  });
-  t.after(() => child.kill('SIGKILL'));
-  const lines: Line[] = [];
-  child.stdout?.setEncoding('utf8').on('data', (text: string) => {
-    for (const line of text.split('\n')) if (line !== '') lines.push(JSON.parse(line) as Line);
-  });
-  assert.ok(await until(() => lines.length > 0));
-  return { child, supervisor: Number(lines[0]?.supervisor), workDir, lines };
-}
 
 function pidsIn(file: string): number[] {
   return readFileSync(file, 'utf8')
@@ -74,91 +21,6 @@ function pidFile(t: TestContext): string {
   writeFileSync(file, '');
   return file;
 }
-
-/** Kills a node with modules of all kinds. @returns after how many ms none of their processes was left. */
-async function killedNodeIsGoneAfter(t: TestContext, starter: Starter): Promise<number> {
-  const pids = pidFile(t);
-  const tree = `trap "" TERM HUP; echo $$ >> ${pids}; sleep 1000 & echo $! >> ${pids}; setsid sh -c 'echo $$ >> ${pids}; trap "" HUP; sleep 1000 & echo $! >> ${pids}; wait' & setsid env -i sh -c 'echo $$ >> ${pids}; exec sleep 1000' & wait`;
-  const loop = `import { appendFileSync } from 'node:fs'; import { execFileSync, spawn } from 'node:child_process';
-    export const run = () => { const child = spawn('sleep', ['1000'], { detached: true }); appendFileSync(${JSON.stringify(pids)}, process.pid + '\\n' + child.pid + '\\n'); while (true) {} };`;
-  const host = await startHost(
-    t,
-    0,
-    [`plain:${tree}`, `effectful:${tree}`, `plain-bundle:${loop}`],
-    starter,
-  );
-  assert.ok(await until(() => pidsIn(pids).length >= 12));
-  const launchers = launchersOf(host.supervisor);
-  const all = [...pidsIn(pids), host.supervisor, ...launchers, ...launchersOf(...launchers)];
-  assert.ok(all.every(lives));
-  host.child.kill('SIGKILL');
-  const from = performance.now();
-  await until(() => !all.some(lives), 20_000);
-  assert.deepEqual(all.filter(lives), []);
-  return performance.now() - from;
-}
-
-for (const starter of starters)
-  test(
-    `kill -9 of the node: no module process and no supervisor is left after a second, started by ${starter.by}`,
-    { skip: starter.skip },
-    async (t) => {
-      let ms = await killedNodeIsGoneAfter(t, starter);
-      // The promise is for a machine that has time for it; this one may be busy with something else.
-      for (let left = 2; ms >= 1_000 && left > 0; left -= 1)
-        ms = await killedNodeIsGoneAfter(t, starter);
-      assert.ok(ms < 1_000, `${ms} ms`);
-    },
-  );
-
-for (const starter of starters)
-  test(
-    `a node that hangs: effectful modules die at the deadline, the others live on, started by ${starter.by}`,
-    { skip: starter.skip },
-    async (t) => {
-      const pids = { effectful: pidFile(t), plain: pidFile(t), bundle: pidFile(t) };
-      const script = (file: string): string =>
-        `echo $$ >> ${file}; sleep 1000 & echo $! >> ${file}; setsid sleep 1000 & echo $! >> ${file}; wait`;
-      const loop = `import { appendFileSync } from 'node:fs'; export const run = () => { appendFileSync(${JSON.stringify(pids.bundle)}, process.pid + '\\n'); while (true) {} };`;
-      const host = await startHost(
-        t,
-        1_000,
-        [
-          `effectful:${script(pids.effectful)}`,
-          `plain:${script(pids.plain)}`,
-          `effectful-bundle:${loop}`,
-        ],
-        starter,
-      );
-      assert.ok(
-        await until(
-          () =>
-            pidsIn(pids.effectful).length === 3 &&
-            pidsIn(pids.plain).length === 3 &&
-            pidsIn(pids.bundle).length === 1,
-          20_000,
-        ),
-      );
-      const from = performance.now();
-      host.child.kill('SIGUSR2');
-      assert.ok(await until(() => host.lines.length === 2));
-      host.child.kill('SIGSTOP');
-      const effectful = [...pidsIn(pids.effectful), ...pidsIn(pids.bundle)];
-      assert.ok(effectful.every(lives));
-      assert.ok(await until(() => !effectful.some(lives), 5_000));
-      const tookMs = performance.now() - from;
-      assert.ok(tookMs > 900 && tookMs < 5_000, `${tookMs} ms`);
-      assert.ok(pidsIn(pids.plain).every(lives));
-      host.child.kill('SIGCONT');
-      assert.ok(await until(() => host.lines.length >= 4));
-      assert.deepEqual(
-        host.lines.slice(2).map((line) => line.outcome?.error?.code),
-        ['MODULE_FENCED', 'MODULE_FENCED'],
-      );
-      host.child.kill('SIGKILL');
-      assert.ok(await until(() => !pidsIn(pids.plain).some(lives), 1_000));
-    },
-  );
 
 test('the deadline can be moved on; after it no effectful module starts', async (t) => {
   const { run, executor } = bench(t);
@@ -256,32 +118,6 @@ test(
     assert.equal((await running).tail, 'through\n');
   },
 );
-
-for (const starter of starters)
-  test(
-    `node and supervisor killed together: the next start on this folder kills what is left before it goes on, started by ${starter.by}`,
-    { skip: starter.skip },
-    async (t) => {
-      const pids = pidFile(t);
-      const host = await startHost(
-        t,
-        0,
-        [`plain:echo $$ >> ${pids}; setsid sleep 1000 & echo $! >> ${pids}; wait`],
-        starter,
-      );
-      assert.ok(await until(() => pidsIn(pids).length === 2));
-      const launchers = launchersOf(host.supervisor);
-      process.kill(host.supervisor, 'SIGSTOP');
-      host.child.kill('SIGKILL');
-      process.kill(host.supervisor, 'SIGKILL');
-      assert.ok(await until(() => !lives(host.supervisor)));
-      assert.ok(pidsIn(pids).every(lives));
-      const { executor, notes } = bench(t, { workDir: host.workDir });
-      await executor.warmUp();
-      assert.ok(notes.some((note) => note.event === 'orphans-killed'));
-      assert.deepEqual([...pidsIn(pids), ...launchers].filter(lives), []);
-    },
-  );
 
 test('a work folder that cannot be made is a reason, not a crash', async (t) => {
   const file = join(temporaryFolder(t), 'file');

@@ -1,15 +1,9 @@
-/** The private folder of one execution: inputs are put there before it begins, outputs are taken from it when it has ended. */
+/** Creates and removes the private directory of one execution, and runs the execution's hooks in it. */
 import { join } from 'node:path';
-import { mkdir, rm } from 'node:fs/promises';
-import { SOURCE_VARIABLE } from '../../../core/cell/spec/source.ts';
 import { assert } from '../../../core/lib/assert.ts';
-import { removeTree } from '../../disk/remove-tree.ts';
-import type { JobTools } from './job.ts';
-import { JobCaches } from '../hooks/caches.ts';
-import { placeInputs, type Placement } from '../hooks/inputs.ts';
-import { takeOutputs } from '../hooks/outputs.ts';
-import { checkpointsOf, type Checkpoints, type CheckpointTools } from '../hooks/checkpoint.ts';
-import type { CallHead, CallPlace, RunHead, TakenFile } from '../shared/messages.ts';
+import type { Hook, HookTools, Variables } from '../hooks/hook.ts';
+import { hookFactories } from '../hooks/registry.ts';
+import type { JobHead, TakenFile } from '../shared/messages.ts';
 import {
   commandFolder,
   makeWorkFolder,
@@ -17,139 +11,133 @@ import {
   type WorkFolder,
 } from '../workdir/working-directory.ts';
 
-type FilesOfHead = Pick<
-  CallHead | RunHead,
-  'inputs' | 'outputs' | 'outputsOnFailure' | 'checkpoint' | 'caches'
->;
-
-/** One for all: an error with its stack is costly to make, and hardly ever thrown. */
+/** All executions share this abort reason, because capturing a stack trace is expensive. */
 const ENDED = new DOMException('the execution has ended', 'AbortError');
 
 export class JobFiles {
   readonly #id: number;
-  readonly #head: FilesOfHead;
-  readonly #tools: CheckpointTools & Pick<JobTools, 'onCached'>;
-  readonly #over = new AbortController();
-  readonly #caches: JobCaches;
+  readonly #tools: HookTools;
+  readonly #hooks: Hook[] = [];
   #folder: WorkFolder | undefined;
-  #placement: Placement | undefined;
-  #checkpoints: Checkpoints | undefined;
-  /** While files are put there or taken away the folder stays. */
+  #preparing: AbortController | undefined;
+  /** Whether a hook is running. The directory is not removed until it returns. */
   #busy = false;
+  #ended = false;
 
-  constructor(id: number, head: FilesOfHead, tools: CheckpointTools & Pick<JobTools, 'onCached'>) {
+  constructor(id: number, head: JobHead, tools: HookTools) {
     this.#id = id;
-    this.#head = head;
     this.#tools = tools;
-    this.#caches = new JobCaches(head.caches ?? [], join(tools.folder, `c${id}`), (cached) =>
-      tools.onCached(id, cached),
-    );
+    for (const create of hookFactories) {
+      const hook = create(head, id, tools);
+      if (hook !== undefined) this.#hooks.push(hook);
+    }
   }
 
-  /** Whether `place` has anything to do. */
-  get hasInputs(): boolean {
-    return (
-      this.#head.inputs.length > 0 || this.#head.checkpoint !== undefined || this.#caches.count > 0
-    );
+  get hasHooks(): boolean {
+    return this.#hooks.length > 0;
   }
 
-  /** Whether `take` has anything to do. */
-  get hasOutputs(): boolean {
-    return this.#head.outputs.length > 0 || this.#caches.count > 0;
+  /** Whether `beforeStart` has work to do. If not, the caller can skip it and stay synchronous. */
+  get hasBeforeStart(): boolean {
+    return this.#hooks.some((hook) => hook.beforeStart !== undefined);
   }
 
-  /** Path of the file behind SKEIN_OUTPUT. */
+  /** Whether `afterSuccess` and `afterFailure` have work to do. */
+  get hasAfterExit(): boolean {
+    return this.#hooks.some((hook) => hook.afterExit !== undefined);
+  }
+
+  /** Path of the SKEIN_OUTPUT file. */
   get output(): string {
     return this.#made.output;
   }
 
-  /** Where the command begins. */
+  /** Path of the working directory. */
   get work(): string {
     return this.#made.work;
   }
 
-  /** A command that another program reads is in this file. */
+  /** Path of the file that holds a command with a `#!` line. */
   get script(): string {
     return join(this.#made.path, 'script');
   }
 
   get #made(): WorkFolder {
-    assert(this.#folder !== undefined, 'the folder of an execution is made before it is used');
+    assert(this.#folder !== undefined, 'the directory of an execution must be created before use');
     return this.#folder;
   }
 
-  /** Comes before all else. @param params JSON text. Throws file-system errors. */
+  /**
+   * Creates the directory. Call it before any hook runs. Throws file-system errors.
+   * @param params The run's parameters as JSON text.
+   */
   make(params: string): WorkFolder {
     this.#folder = makeWorkFolder(commandFolder(this.#tools.folder, this.#id), params);
     return this.#folder;
   }
 
-  /** Throws file-system errors, SkeinError MODULE_INPUT, and an AbortError when the execution ends meanwhile. */
-  place(): Promise<CallPlace> {
-    return this.#during(async ({ inputs, work }) => {
-      const over = this.#over.signal;
-      this.#placement = await placeInputs(inputs, this.#head.inputs, over);
-      const isWhole = await this.#caches.place(work, over);
-      if (!isWhole) await this.#beginAnew(inputs, work, over);
-      this.#checkpoints = checkpointsOf(this.#head.checkpoint, this.#id, work, this.#tools);
-      await this.#checkpoints?.start(over);
-      return {
-        workDir: work,
-        inputs: { ...this.#placement.variables, ...this.#caches.variables },
-        checkpointDir: this.#checkpoints?.folder ?? '',
-      };
-    });
-  }
-
-  /** @returns a file of the store that the module wrote to; '' when there is none. */
-  changed(): string {
-    return this.#placement?.changed() ?? '';
-  }
-
-  /** Half of a cache would be worse than none: only what came with the run is in the work folder then. */
-  async #beginAnew(inputs: string, work: string, over: AbortSignal): Promise<void> {
-    await removeTree(work);
-    await mkdir(work);
-    const sources = this.#head.inputs.filter(({ variable }) => variable === SOURCE_VARIABLE);
-    await placeInputs(inputs, sources, over);
-  }
-
-  /** After it succeeded. Throws OutputProblem, file-system errors; then nothing is left of what was taken. */
-  async take(): Promise<readonly TakenFile[]> {
-    await this.#during(({ work }) => this.#caches.keep(work, true));
-    return this.#head.outputs.length === 0 ? [] : this.#take(true);
-  }
-
-  /** Its end is wanted at once: what later runs would find is not packed any more. */
-  hurry(): void {
-    this.#caches.hurry();
-  }
-
-  #take(isWhole: boolean): Promise<readonly TakenFile[]> {
-    return this.#during(async ({ work }) => {
-      const taken = join(this.#tools.folder, `t${this.#id}`);
-      try {
-        return await takeOutputs(work, this.#head.outputs, taken, isWhole);
-      } catch (error) {
-        await rm(taken, { recursive: true, force: true }).catch(() => undefined);
-        throw error;
+  /** Returns the hooks' environment variables. Rejects if a hook throws or the execution ends first. */
+  beforeStart(): Promise<Variables> {
+    this.#preparing = new AbortController();
+    const over = this.#preparing.signal;
+    return this.#during(async (folder) => {
+      const variables = {};
+      for (const hook of this.#hooks) {
+        over.throwIfAborted();
+        Object.assign(variables, await hook.beforeStart?.(folder, over));
       }
+      return variables;
     });
   }
 
-  /** What there is of its outputs, of an execution that failed and whose pipeline asks for that. Never rejects: its failure is told in any case. */
-  async takeOfFailure(): Promise<readonly TakenFile[]> {
-    if (this.#folder === undefined) return [];
-    await this.#during(({ work }) => this.#caches.keep(work, false));
-    return this.#head.outputsOnFailure === true ? this.#take(false).catch(() => []) : [];
+  /** Returns the first error for which a hook fails an execution that exited successfully. */
+  verify(): ReturnType<NonNullable<Hook['verify']>> {
+    for (const hook of this.#hooks) {
+      const failure = hook.verify?.();
+      if (failure !== undefined) return failure;
+    }
+    return undefined;
   }
 
-  /** The execution has ended. @param isAbandoned nobody is left who knows its folder. */
+  /** Returns the output files of a successful execution. Rejects if a hook throws. */
+  afterSuccess(): Promise<readonly TakenFile[]> {
+    return this.#afterExit(true);
+  }
+
+  /** Returns the output files to keep from a failed execution. Ignores errors of hooks. */
+  async afterFailure(): Promise<readonly TakenFile[]> {
+    return this.#folder === undefined ? [] : this.#afterExit(false);
+  }
+
+  #afterExit(succeeded: boolean): Promise<readonly TakenFile[]> {
+    return this.#during(async (folder) => {
+      let taken: readonly TakenFile[] = [];
+      for (const hook of this.#hooks) {
+        try {
+          taken = taken.concat((await hook.afterExit?.(folder, succeeded)) ?? []);
+        } catch (error) {
+          if (succeeded) throw error;
+        }
+      }
+      return taken;
+    });
+  }
+
+  /** Makes the hooks abandon optional work, such as packing caches. */
+  hurry(): void {
+    for (const hook of this.#hooks) hook.hurry?.();
+  }
+
+  /**
+   * Closes the hooks and removes the directory.
+   * @param isAbandoned Whether no process can refer to the directory any more, so that it may be reused.
+   */
   end(isAbandoned = false): void {
-    this.#over.abort(ENDED);
-    this.#checkpoints?.stop();
+    this.#ended = true;
+    this.#preparing?.abort(ENDED);
+    for (const hook of this.#hooks) hook.close?.();
     if (this.#folder !== undefined && !this.#busy)
-      removeWorkFolder(this.#folder.path, isAbandoned && !this.hasInputs);
+      removeWorkFolder(this.#folder.path, isAbandoned && !this.hasBeforeStart);
   }
 
   async #during<T>(work: (folder: WorkFolder) => Promise<T>): Promise<T> {
@@ -159,7 +147,7 @@ export class JobFiles {
       return await work(folder);
     } finally {
       this.#busy = false;
-      if (this.#over.signal.aborted) removeWorkFolder(folder.path);
+      if (this.#ended) removeWorkFolder(folder.path);
     }
   }
 }

@@ -2,26 +2,46 @@
 import { sizeText } from '../../../core/lib/size-text.ts';
 import type { ErrorCode } from '../../../errors.ts';
 import type { Progress } from '../../../ports/executor.ts';
-import type { CheckpointTools } from '../hooks/checkpoint.ts';
-import type { Launchers } from './command/launchers.ts';
 import type { MemoryWatch } from '../process/memory-watch.ts';
-import type { CachedHead, CancelMode, InitHead, TakenFile } from '../shared/messages.ts';
+import type { CancelMode, InitHead, JobHead, NoteHead, TakenFile } from '../shared/messages.ts';
 import { codeOfError, messageOfError } from '../shared/node-condition.ts';
 import type { KeptLog, LiveLog, OutputLog } from '../process/output-log.ts';
 import type { PipeStock } from '../process/output-pipe.ts';
 import type { ProcessKiller } from '../process/process-killer.ts';
 import type { TreeQuery } from '../process/process-table.ts';
-import type { Shell } from './command/shell.ts';
 import type { StopSignals } from '../process/stop-signals.ts';
 import type { SupervisorFolder } from '../workdir/supervisor-directory.ts';
 import { OutputProblem } from '../workdir/find-outputs.ts';
+import type { HookTools } from '../hooks/hook.ts';
 
+/** The part of a driver that runs in the supervisor. */
+export interface JobFactory {
+  /**
+   * Creates a job without starting it.
+   * @param headText The head as it was received, which may lack long file lists.
+   */
+  create(id: number, head: JobHead, headText: string): Job;
+  /** Handles a message that the driver's runner passed to `RunnerTools.send`. */
+  receive?(message: object, body: string): void;
+  /** Is called when the supervisor exits. The factory must not start any process afterwards. */
+  stop?(): void;
+}
+
+/** One execution in the supervisor. It enforces its own timeout, and calls `JobTools.onEnd` exactly once. */
 export interface Job {
-  readonly id: number;
   /** Whether the job is killed when the fence deadline passes. */
   readonly exclusive: boolean;
-  /** Ends the job: the first code stands; `now` overtakes `grace`. */
+  /** The job's own process group, if it has one. It is killed when the supervisor exits. */
+  readonly processGroup?: number | undefined;
+  /** @param body The body of the `start` message, as JSON text. */
+  start(body: string): void;
+  /**
+   * Ends the job, even before `start`. If it is called repeatedly, the first code is reported, and
+   * `now` overrides `grace`.
+   */
   cancel(mode: CancelMode, code: ErrorCode): void;
+  /** Polls the job's progress and passes it to `JobTools.onProgress`. Is called every PROGRESS_READ_MS. */
+  readProgress?(): Promise<void>;
 }
 
 /** Called once per job. `head`, `values`: JSON texts, an EndHead and the output values. `problem`: why there is no log, or ''. `taken`: files of its outputs. */
@@ -35,20 +55,22 @@ export type JobEnd = (
 ) => void;
 
 /** What the supervisor has for all of its executions. */
-export interface JobTools extends CheckpointTools {
+export interface JobTools extends HookTools {
   readonly init: InitHead;
   readonly root: SupervisorFolder;
   readonly signals: StopSignals;
-  readonly shell: Shell | undefined;
   readonly pipes: PipeStock;
-  readonly launchers: Launchers;
   readonly killer: ProcessKiller;
   readonly memory: MemoryWatch;
+  /** The jobs of all drivers that have not ended, by ID. */
+  readonly jobs: ReadonlyMap<number, Job>;
+  /** Writes to the node's log. */
+  readonly notify: (note: NoteHead) => void;
+  /** Kills all jobs and makes the supervisor exit with this reason. */
+  readonly onFatal: (reason: string) => void;
   readonly onEnd: JobEnd;
   /** What an execution prints lies in a file now, or less of it does. */
   readonly onLive: (id: number, live: LiveLog) => void;
-  /** Files that later runs are to find are packed, or could not be. */
-  readonly onCached: (id: number, cached: CachedHead) => void;
   readonly onProgress: (id: number, progress: Progress) => void;
   /** The bundle of a call is not here: it is to be sent again. */
   readonly onAbsent: (id: number) => void;
@@ -65,6 +87,13 @@ export function endWithLog(
 ): void {
   if (log.endWithoutFile()) onEnd(id, head, values, undefined, '', taken);
   else void log.finish().then((kept) => onEnd(id, head, values, kept, log.problem, taken));
+}
+
+export function processGroupsOf(jobs: JobTools['jobs']): Set<number> {
+  const groups = new Set<number>();
+  for (const { processGroup } of jobs.values())
+    if (processGroup !== undefined) groups.add(processGroup);
+  return groups;
 }
 
 /** A query for one process group and everything that carries its mark. */
@@ -101,11 +130,6 @@ export const stoppedFromOutsideMessage = 'it was ended together with its node';
 export function starvedMessage(peak: number): string {
   const used = peak === 0 ? '' : `, when it used ${sizeText(peak)}`;
   return `the system had no memory left and killed a process of it${used}`;
-}
-
-/** What is said of a module that wrote through a link into the store. */
-export function changedMessage(file: string): string {
-  return `one of its inputs was written to while it ran (${file}), so what it made of it cannot be believed. Large inputs are shared with other modules: copy what has to be changed`;
 }
 
 /** Why the outputs of a module that succeeded could not be taken. */

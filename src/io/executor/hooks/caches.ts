@@ -1,61 +1,47 @@
-/** The caches of one execution in the supervisor: unpacked before it begins, packed when it has ended. */
+/** Unpacks dependency caches before an execution starts, and packs them after it exits. */
+import { mkdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import { removeTree } from '../../disk/remove-tree.ts';
 import { packCache, unpackCache } from '../workdir/cache-archive.ts';
-import type { CacheHead, CachedHead } from '../shared/messages.ts';
+import type { HookFactory } from './hook.ts';
+import { placeSource } from './source.ts';
 
-export class JobCaches {
-  readonly #caches: readonly CacheHead[];
-  readonly #archive: string;
-  readonly #cached: (cached: CachedHead) => void;
-  readonly #hurry = new AbortController();
-  /** Position of the one that could not be unpacked. */
-  #broken = -1;
-
-  /** @param archive path of what is packed; a number is put behind it. */
-  constructor(caches: readonly CacheHead[], archive: string, cached: (cached: CachedHead) => void) {
-    this.#caches = caches;
-    this.#archive = archive;
-    this.#cached = cached;
-  }
-
-  get count(): number {
-    return this.#caches.length;
-  }
-
-  /** For the command, once they are in place. */
-  get variables(): Readonly<Record<string, string>> {
-    if (this.count === 0) return {};
-    return { SKEIN_CACHE_HIT: String(this.#broken === -1 && this.#caches.every(({ hit }) => hit)) };
-  }
-
-  /** @returns false when one could not be unpacked: some of it may be there. Throws what `over` was aborted with. */
-  async place(work: string, over: AbortSignal): Promise<boolean> {
-    for (const [cache, { archive }] of this.#caches.entries()) {
-      if (archive === '') continue;
-      try {
-        await unpackCache(work, archive, over);
-      } catch (error) {
-        over.throwIfAborted();
-        const why = error instanceof Error ? error.message : String(error);
-        this.#cached({ cache, archive: '', problem: `it could not be unpacked: ${why}` });
-        this.#broken = cache;
-        return false;
+export const cachesHook: HookFactory = ({ caches = [], inputs }, id, { folder, onCached }) => {
+  if (caches.length === 0) return undefined;
+  const hurry = new AbortController();
+  /** Index of the cache that could not be unpacked, or -1. */
+  let broken = -1;
+  return {
+    async beforeStart({ work }, over) {
+      for (const [cache, { archive }] of caches.entries()) {
+        if (archive === '') continue;
+        try {
+          await unpackCache(work, archive, over);
+        } catch (error) {
+          over.throwIfAborted();
+          const why = error instanceof Error ? error.message : String(error);
+          onCached(id, { cache, archive: '', problem: `it could not be unpacked: ${why}` });
+          broken = cache;
+          // A partial cache is worse than none, so start again with only the source files.
+          await removeTree(work);
+          await mkdir(work);
+          await placeSource(work, inputs, over);
+          break;
+        }
       }
-    }
-    return true;
-  }
-
-  /** @param ok whether the execution has succeeded. Never rejects. */
-  async keep(work: string, ok: boolean): Promise<void> {
-    for (const [cache, { paths, hit, keep }] of this.#caches.entries()) {
-      if (hit && cache !== this.#broken) continue;
-      if (keep === undefined || (keep !== 'always' && (keep === 'on_success') !== ok)) continue;
-      const archive = `${this.#archive}-${cache}`;
-      const problem = await packCache(work, paths, archive, this.#hurry.signal);
-      this.#cached({ cache, archive: problem === '' ? archive : '', problem });
-    }
-  }
-
-  hurry(): void {
-    this.#hurry.abort();
-  }
-}
+      return { SKEIN_CACHE_HIT: String(broken === -1 && caches.every(({ hit }) => hit)) };
+    },
+    async afterExit({ work }, succeeded) {
+      for (const [cache, { paths, hit, keep }] of caches.entries()) {
+        if (hit && cache !== broken) continue;
+        if (keep === undefined || (keep !== 'always' && (keep === 'on_success') !== succeeded))
+          continue;
+        const archive = join(folder, `c${id}-${cache}`);
+        const problem = await packCache(work, paths, archive, hurry.signal);
+        onCached(id, { cache, archive: problem === '' ? archive : '', problem });
+      }
+      return undefined;
+    },
+    hurry: () => hurry.abort(),
+  };
+};

@@ -16,12 +16,26 @@ import { inParallel } from '../../in-parallel.ts';
 import { CHECKPOINT_AGAIN_MS, FILE_LIST_LENGTH_MAX } from '../shared/limits.ts';
 import { placeOf, Placer } from '../workdir/place-files.ts';
 import type { CheckpointHead, CheckpointTaken, TakenFile } from '../shared/messages.ts';
+import { CHECKPOINT_VARIABLE } from '../shared/messages.ts';
+import type { HookFactory } from './hook.ts';
 
-/** What the supervisor has for all of its jobs. */
-export interface CheckpointTools {
-  readonly folder: string;
-  readonly onCheckpoint: (id: number, taken: CheckpointTaken) => void;
-}
+export const checkpointHook: HookFactory = ({ checkpoint: head }, id, { folder, onCheckpoint }) => {
+  if (head === undefined) return undefined;
+  let checkpoints: Checkpoints | undefined;
+  return {
+    async beforeStart({ work }, over) {
+      checkpoints = new Checkpoints({
+        head,
+        work,
+        copyFolder: (n) => path.join(folder, `k${id}-${n}`),
+        taken: (taken) => onCheckpoint(id, taken),
+      });
+      await checkpoints.start(over);
+      return { [CHECKPOINT_VARIABLE]: checkpoints.folder };
+    },
+    close: () => checkpoints?.stop(),
+  };
+};
 
 interface CheckpointsInit {
   readonly head: CheckpointHead;
@@ -42,24 +56,6 @@ interface Found {
   readonly executable: boolean;
   readonly marks: FileMarks;
   readonly link?: string;
-}
-
-/** @param work the module's folder. @returns undefined for a module without. */
-export function checkpointsOf(
-  head: CheckpointHead | undefined,
-  id: number,
-  work: string,
-  { folder, onCheckpoint }: CheckpointTools,
-): Checkpoints | undefined {
-  return (
-    head &&
-    new Checkpoints({
-      head,
-      work,
-      copyFolder: (n) => path.join(folder, `k${id}-${n}`),
-      taken: (taken) => onCheckpoint(id, taken),
-    })
-  );
 }
 
 export class Checkpoints {

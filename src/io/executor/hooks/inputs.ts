@@ -1,11 +1,29 @@
 /** Puts input files where a command finds them: `in/<variable>/<path>`. */
 import path from 'node:path';
 import { SOURCE_VARIABLE } from '../../../core/cell/spec/source.ts';
-import { SkeinError } from '../../../errors.ts';
-import { sameOnWindows, windowsProblem } from '../../../protocol/tree-codec.ts';
 import type { PlacedInput } from '../shared/messages.ts';
-import { placeOf, Placer } from '../workdir/place-files.ts';
-import { placeSource } from './source.ts';
+import { checkForWindows, placeOf, Placer } from '../workdir/place-files.ts';
+import type { HookFactory } from './hook.ts';
+
+export const inputsHook: HookFactory = (head) => {
+  const inputs = head.inputs.filter(({ variable }) => variable !== SOURCE_VARIABLE);
+  if (inputs.length === 0) return undefined;
+  let placement: Placement | undefined;
+  return {
+    async beforeStart(folder, over) {
+      placement = await placeInputs(folder.inputs, inputs, over);
+      return placement.variables;
+    },
+    verify() {
+      const file = placement?.changed() ?? '';
+      if (file === '') return undefined;
+      return {
+        code: 'MODULE_INPUT',
+        message: `one of its inputs was written to while it ran (${path.basename(file)}), so what it made of it cannot be believed. Large inputs are shared with other modules: copy what has to be changed`,
+      };
+    },
+  };
+};
 
 /** Inputs in their places. */
 export interface Placement {
@@ -26,17 +44,10 @@ export async function placeInputs(
   { platform = process.platform, placer = new Placer(!isRoot()) } = {},
 ): Promise<Placement> {
   const variables: Record<string, string> = {};
-  for (const { variable, single, files } of inputs) {
+  for (const input of inputs) {
+    const { variable, single, files } = input;
     over.throwIfAborted();
-    if (platform === 'win32')
-      checkForWindows(
-        variable,
-        files.map((file) => file.path),
-      );
-    if (variable === SOURCE_VARIABLE) {
-      await placeSource(path.join(folder, '..', 'work'), files, over);
-      continue;
-    }
+    if (platform === 'win32') checkForWindows(input);
     const root = path.join(folder, variable);
     const [first] = files;
     variables[variable] = !single ? root : first === undefined ? '' : placeOf(root, first.path);
@@ -48,19 +59,4 @@ export async function placeInputs(
 /** Modes bind nobody who runs as root: through a link such a command would write into the blob, and never know. */
 function isRoot(): boolean {
   return process.getuid?.() === 0;
-}
-
-/** @throws SkeinError MODULE_INPUT: files that other machines made may have names that this one cannot give. */
-function checkForWindows(variable: string, paths: readonly string[]): void {
-  const refuse = (where: string, why: string): SkeinError =>
-    new SkeinError(
-      'MODULE_INPUT',
-      `input ${variable}: ${JSON.stringify(where.slice(0, 200))} cannot be a file on Windows: ${why}. Rename it where it is made, or require another system with \`os\``,
-    );
-  for (const where of paths) {
-    const why = windowsProblem(where);
-    if (why !== '') throw refuse(where, why);
-  }
-  const twice = sameOnWindows(paths);
-  if (twice !== '') throw refuse(twice, 'another file of this input differs only in case');
 }

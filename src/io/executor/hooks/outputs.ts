@@ -13,6 +13,23 @@ import {
 } from '../workdir/find-outputs.ts';
 import { FILE_LIST_LENGTH_MAX } from '../shared/limits.ts';
 import type { TakenFile } from '../shared/messages.ts';
+import type { HookFactory } from './hook.ts';
+
+export const outputsHook: HookFactory = ({ outputs, outputsOnFailure }, id, { folder }) => {
+  if (outputs.length === 0) return undefined;
+  return {
+    async afterExit({ work }, succeeded) {
+      if (!succeeded && outputsOnFailure !== true) return undefined;
+      const taken = path.join(folder, `t${id}`);
+      try {
+        return await takeOutputs(work, outputs, taken, succeeded);
+      } catch (error) {
+        await rm(taken, { recursive: true, force: true }).catch(() => undefined);
+        throw error;
+      }
+    },
+  };
+};
 
 interface Source {
   readonly target: string;

@@ -7,10 +7,12 @@ import path from 'node:path';
 import { availableParallelism } from 'node:os';
 import { setImmediate } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
+import { SOURCE_VARIABLE } from '../../../core/cell/spec/source.ts';
 import { programPath } from '../../../programs.ts';
 import { copySmall } from '../workdir/copy-small.ts';
-import type { PlacedFile } from '../shared/messages.ts';
-import { placeOf, Placer } from '../workdir/place-files.ts';
+import type { PlacedFile, PlacedInput } from '../shared/messages.ts';
+import { checkForWindows, placeOf, Placer } from '../workdir/place-files.ts';
+import type { HookFactory } from './hook.ts';
 
 /** So many files are copied here, some in each turn of the loop; for more of them threads are worth their start. */
 const ALONE_MAX = 2000;
@@ -19,8 +21,36 @@ const FILES_PER_TURN = 50;
 const FILES_PER_MESSAGE = 500;
 const THREADS_MAX = 4;
 
-/** Throws file-system errors, SkeinError INPUT_MISSING, and what `over` was aborted with. */
+export const sourceHook: HookFactory = ({ inputs }) => {
+  if (!inputs.some(isSource)) return undefined;
+  return {
+    async beforeStart({ work }, over) {
+      await placeSource(work, inputs, over);
+      return undefined;
+    },
+  };
+};
+
+function isSource({ variable }: PlacedInput): boolean {
+  return variable === SOURCE_VARIABLE;
+}
+
+/**
+ * Copies the source files among `inputs` into the working directory. Throws file-system errors,
+ * SkeinError INPUT_MISSING or MODULE_INPUT, and the abort reason of `over`.
+ */
 export async function placeSource(
+  work: string,
+  inputs: readonly PlacedInput[],
+  over: AbortSignal,
+): Promise<void> {
+  for (const input of inputs.filter(isSource)) {
+    if (process.platform === 'win32') checkForWindows(input);
+    await copyFiles(work, input.files, over);
+  }
+}
+
+async function copyFiles(
   work: string,
   files: readonly PlacedFile[],
   over: AbortSignal,

@@ -7,7 +7,7 @@ import { ERROR_MESSAGE_BYTES_MAX } from '../shared/limits.ts';
 import type { CachedHead, CancelHead, TakenFile } from '../shared/messages.ts';
 import type { KeptLog, LiveLog } from '../process/output-log.ts';
 import type { Times } from './outcome.ts';
-import type { RegisteredCall } from '../drivers/registered/driver.ts';
+import type { Handle, JobRequest } from '../drivers/driver.ts';
 import { clipText } from '../shared/tail.ts';
 
 export interface Active {
@@ -19,7 +19,10 @@ export interface Active {
   readonly checkpointed: ((checkpoint: FilesRef) => void) | undefined;
   readonly startedWall: number;
   readonly startedAt: number;
-  call: RegisteredCall | undefined;
+  /** Controls the execution. It is set once the execution has started or has been parked. */
+  handle: Handle | undefined;
+  /** The driver's request, if the execution runs in the supervisor. */
+  request: JobRequest | undefined;
   /** While its files are being told to the supervisor: how to stop it when that is over; '' = not at all. */
   telling: { stop: CancelHead | '' } | undefined;
   /** Where to read what it prints, when there is a file. */

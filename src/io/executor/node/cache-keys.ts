@@ -7,7 +7,7 @@ import { SkeinError } from '../../../errors.ts';
 import type { EvaluateCacheKeys } from '../../../ports/cache-keys.ts';
 import type { Execution, ExecutionItem } from '../../../ports/executor.ts';
 import type { EvaluatedItem, EvaluateEnv } from '../shared/environment.ts';
-import { needsOf } from '../drivers/registered/driver.ts';
+import { needsOf } from './execution-message.ts';
 
 export function cacheKeysWith(evaluate: EvaluateEnv): EvaluateCacheKeys {
   return (execution) => {

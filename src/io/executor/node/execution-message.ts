@@ -2,10 +2,12 @@
 import { filesOf } from '../../../core/cell/spec/files.ts';
 import { isExclusive } from '../../../core/cell/spec/policy.ts';
 import type { ModuleSpec } from '../../../core/cell/spec/types.ts';
-import type { Execution } from '../../../ports/executor.ts';
-import { evaluatedItem, type EvaluateEnv } from '../shared/environment.ts';
-import type { RunHead } from '../shared/messages.ts';
-import { needsOf } from '../drivers/registered/driver.ts';
+import { plainSuccess } from '../../../core/cell/state/dependency-results.ts';
+import type { ModuleContext } from '../../../ports/module-function.ts';
+import type { Execution, ExecutionItem } from '../../../ports/executor.ts';
+import type { EvaluatedItem, EvaluateEnv } from '../shared/environment.ts';
+import { ITEM_PATH_VARIABLE, type JobHead } from '../shared/messages.ts';
+import { inputPath } from '../workdir/working-directory.ts';
 
 /**
  * Environment of the pipeline and the module, with expressions resolved.
@@ -28,6 +30,24 @@ export function environmentOf(
   });
 }
 
+/** @param folder of the execution. */
+function evaluatedItem({ file, ...item }: ExecutionItem, folder: () => string): EvaluatedItem {
+  return file === null
+    ? item
+    : { ...item, path: inputPath(folder(), ITEM_PATH_VARIABLE, file.path) };
+}
+
+/** Returns the results of the dependencies in the form that expressions and functions receive. */
+export function needsOf({
+  needs,
+  needEnds,
+}: Pick<Execution, 'needs' | 'needEnds'>): ModuleContext['needs'] {
+  const shaped: Record<string, ModuleContext['needs'][string]> = {};
+  for (const name of Object.keys(needs))
+    shaped[name] = { outputs: needs[name] ?? {}, ...(needEnds?.[name] ?? plainSuccess) };
+  return shaped;
+}
+
 /** What the leader says of files that nobody has any more, and that are not made again for whoever cleans up. */
 export function lostFilesOf({ needEnds = {} }: Execution): string[] {
   return Object.values(needEnds).flatMap(({ failures }) =>
@@ -36,14 +56,15 @@ export function lostFilesOf({ needEnds = {} }: Execution): string[] {
 }
 
 type CommonHead = Pick<
-  RunHead,
-  'timeoutMs' | 'graceMs' | 'exclusive' | 'effectful' | 'outputs' | 'outputsOnFailure'
+  JobHead,
+  'driver' | 'timeoutMs' | 'graceMs' | 'exclusive' | 'effectful' | 'outputs' | 'outputsOnFailure'
 >;
 
 /** What commands and functions have in common. */
 export function headOf(spec: ModuleSpec): CommonHead {
   const { timeoutMs, graceMs, effectful, outputsOnFailure } = spec;
   return {
+    driver: spec.action.type,
     timeoutMs,
     ...(graceMs === undefined ? {} : { graceMs }),
     exclusive: isExclusive(spec),
@@ -51,27 +72,4 @@ export function headOf(spec: ModuleSpec): CommonHead {
     outputs: filesOf(spec).outputs,
     ...(outputsOnFailure === true ? { outputsOnFailure } : {}),
   };
-}
-
-/** The plain data of a function's `ModuleContext`, as JSON text. */
-export function contextOf(execution: Execution, env: Readonly<Record<string, string>>): string {
-  const { params, attempt, fence, runId, runName, idempotencyKey, spec, item } = execution;
-  return JSON.stringify({
-    params,
-    needs: needsOf(execution),
-    env,
-    attempt,
-    fence,
-    runId,
-    runName,
-    module: spec.name,
-    idempotencyKey,
-    ...(item === undefined ? {} : { item: item.value, itemIndex: item.index }),
-  });
-}
-
-/** Whether the pipeline looks at MODULE_MEMORY. What was written before there was any finds the ends that there were. */
-export function tellsMemory({ retry }: ModuleSpec): boolean {
-  const { only = [], never = [], memoryFactor } = retry;
-  return memoryFactor !== undefined || [...only, ...never].includes('MODULE_MEMORY');
 }

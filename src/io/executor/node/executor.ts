@@ -9,51 +9,22 @@
  */
 import { isSkeinError, type ErrorCode } from '../../../errors.ts';
 import { isExclusive } from '../../../core/cell/spec/policy.ts';
-import type { FilesRef, Outcome } from '../../../core/cell/spec/types.ts';
+import type { FilesRef, ModuleAction, Outcome } from '../../../core/cell/spec/types.ts';
 import type { Fence } from '../../../core/lib/ids.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Execution, Executor, LogPiece, Progress } from '../../../ports/executor.ts';
-import type { ModuleFunction } from '../../../ports/module-function.ts';
-import type { Observer } from '../../../ports/observer.ts';
+import { kindOf } from '../../../records/actions.ts';
+import type { Runner, TaskResult } from '../drivers/driver.ts';
+import { drivers, forEachDriver } from '../drivers/registry.ts';
+import type { ExecutorInit } from './executor-init.ts';
 import { failedOutcome, timesOf, type Active } from './active.ts';
-import type { EvaluateEnv, RemarkOnEnv } from '../shared/environment.ts';
-import type { FileShelf } from './files.ts';
 import { stopMessage } from '../drivers/job.ts';
 import { EXECUTIONS_MAX } from '../shared/limits.ts';
 import type { CancelMode } from '../shared/messages.ts';
 import { withRemark } from './outcome.ts';
-import { readLog } from '../process/output-log.ts';
-import { needsOf, RegisteredCall, RegisteredRunner } from '../drivers/registered/driver.ts';
 import { Supervised } from './supervised.ts';
-import { environmentOf, lostFilesOf } from './execution-message.ts';
+import { environmentOf, lostFilesOf, needsOf } from './execution-message.ts';
 import { thrownMessage } from '../shared/thrown.ts';
-
-export type RegisteredFunction = ModuleFunction;
-
-export interface ExecutorInit {
-  /** Private to this node and this executor: what an earlier start left there is killed and removed. */
-  readonly workDir: string;
-  readonly nodeName: string;
-  readonly nodeId: string;
-  readonly observer: Observer;
-  readonly clock: Clock;
-  readonly registered?: Readonly<Record<string, RegisteredFunction>>;
-  /** Without it, `env` is passed on as it is. */
-  readonly evaluate?: EvaluateEnv;
-  /** What people should know of the values that a module reads, or ''. */
-  readonly remarkOn?: RemarkOnEnv;
-  /**
-   * Most pooled processes at once; further functions of bundles wait. Each takes some 45 MB. Should be no less than the
-   * slots when functions mostly wait for something. @default 4 for each core
-   */
-  readonly maxPooled?: number;
-  /** Most launchers that the limits of the machine have room for. @default 64, and never more */
-  readonly maxLaunchers?: number;
-  /** Blobs on this disk, for modules with files. Without it they cannot be executed. */
-  readonly files?: FileShelf;
-  /** From SIGTERM (or the aborted signal) to SIGKILL. @default 5000 */
-  readonly graceMs?: number;
-}
 
 export interface ProcessExecutor extends Executor {
   /**
@@ -75,8 +46,7 @@ export function createExecutor(init: ExecutorInit): ProcessExecutor {
 class NodeExecutor implements ProcessExecutor {
   readonly #init: ExecutorInit;
   readonly #clock: Clock;
-  readonly #registered: ReadonlyMap<string, RegisteredFunction>;
-  readonly #runner: RegisteredRunner;
+  readonly #runners: Readonly<Record<ModuleAction['type'], Runner>>;
   readonly #supervised: Supervised;
   readonly #active = new Map<Fence, Active>();
   #nextId = 1;
@@ -85,12 +55,23 @@ class NodeExecutor implements ProcessExecutor {
   constructor(init: ExecutorInit) {
     this.#init = init;
     this.#clock = init.clock;
-    this.#registered = new Map(Object.entries(init.registered ?? {}));
-    this.#runner = new RegisteredRunner(init.clock, (note) => init.observer.notify(note));
     this.#supervised = new Supervised(init, {
       ended: (active, outcome) => this.#finish(active, outcome),
       begin: (active) => this.#begin(active),
+      supervisorStarted: () => {
+        for (const runner of Object.values(this.#runners)) runner.supervisorStarted?.();
+      },
     });
+    this.#runners = forEachDriver((driver, type) =>
+      driver.createRunner({
+        nodeName: init.nodeName,
+        clock: init.clock,
+        notify: (note) => init.observer.notify(note),
+        registered: init.registered ?? {},
+        pathOf: (cid) => this.#supervised.shelf.pathOf(cid),
+        send: (message, body) => this.#supervised.sendToDriver({ driver: type, message }, body),
+      }),
+    );
   }
 
   get supervisorPid(): number | undefined {
@@ -115,7 +96,8 @@ class NodeExecutor implements ProcessExecutor {
       checkpointed,
       startedWall: this.#clock.wall(),
       startedAt: this.#clock.now(),
-      call: undefined,
+      handle: undefined,
+      request: undefined,
       telling: undefined,
       live: undefined,
       progress: undefined,
@@ -146,7 +128,12 @@ class NodeExecutor implements ProcessExecutor {
     const { execution } = active;
     const { action } = execution.spec;
     try {
-      if (action.type !== 'registered' && this.#supervised.park(active)) return;
+      const kind = kindOf(action);
+      if (!kind.killable && isExclusive(execution.spec))
+        throw new Error(
+          `"${kind.describe(action)}" cannot be killed, so it may not be effectful or hold a mutex or limit; use run: or uses: instead`,
+        );
+      if (isSupervised(active) && this.#supervised.park(active)) return;
       const env = environmentOf(execution, this.#init.evaluate, () =>
         this.#supervised.folderOf(active.id),
       );
@@ -156,8 +143,15 @@ class NodeExecutor implements ProcessExecutor {
       ]
         .filter((text) => text !== '')
         .join('; ');
-      if (action.type === 'registered') this.#startRegistered(active, action.function, env);
-      else this.#supervised.start(active, action, env);
+      if (isSupervised(active)) this.#supervised.requireSupervisor();
+      active.handle = this.#runners[action.type].start({
+        execution,
+        action,
+        env,
+        needs: () => needsOf(execution),
+        startJob: (request) => this.#supervised.start(active, request),
+        end: (result) => this.#end(active, result),
+      });
     } catch (error) {
       this.#active.delete(execution.fence);
       const code = isSkeinError(error) ? error.code : 'MODULE_SPAWN';
@@ -165,39 +159,19 @@ class NodeExecutor implements ProcessExecutor {
     }
   }
 
-  #startRegistered(active: Active, name: string, env: Readonly<Record<string, string>>): void {
-    const { execution } = active;
-    const target = this.#registered.get(name);
-    if (target === undefined) {
-      const known = [...this.#registered.keys()].sort();
-      throw new Error(
-        `this node has no registered function "${name}"; ${known.length === 0 ? 'none is registered' : `registered are ${known.join(', ')}`}`,
-      );
-    }
-    if (isExclusive(execution.spec))
-      throw new Error(
-        `the registered function "${name}" cannot be killed, so it may not be effectful or hold a mutex or limit: use run: or uses:`,
-      );
-    const call = new RegisteredCall(execution, target, env, (result) => {
-      this.#runner.ended(call);
-      const { code, message, values, tail } = result;
-      this.#finish(active, {
-        ok: code === '',
-        values,
-        error: code === '' ? null : { code, message },
-        exitCode: null,
-        tail,
-        ...timesOf(active, this.#clock),
-      });
+  #end(active: Active, { code, message, values, tail }: TaskResult): void {
+    this.#finish(active, {
+      ok: code === '',
+      values,
+      error: code === '' ? null : { code, message },
+      exitCode: null,
+      tail,
+      ...timesOf(active, this.#clock),
     });
-    active.call = call;
-    this.#runner.start(call, execution.spec.timeoutMs);
   }
 
   cancel(fence: Fence, mode: CancelMode, code: CancelCode): void {
-    const active = this.#active.get(fence);
-    if (active?.call !== undefined) active.call.stop(code);
-    else if (active !== undefined) this.#supervised.stop(active, { mode, code });
+    this.#active.get(fence)?.handle?.cancel(mode, code);
   }
 
   largest(done: (fence: Fence | undefined) => void): void {
@@ -213,8 +187,7 @@ class NodeExecutor implements ProcessExecutor {
   }
 
   progress(fence: Fence): Progress | undefined {
-    const active = this.#active.get(fence);
-    return active?.call?.said ?? active?.progress;
+    return this.#active.get(fence)?.handle?.progress();
   }
 
   readLog(
@@ -223,21 +196,17 @@ class NodeExecutor implements ProcessExecutor {
     length: number,
     done: (piece: LogPiece | undefined) => void,
   ): void {
-    const active = this.#active.get(fence);
-    const nothing: LogPiece = { offset, bytes: new Uint8Array(0) };
-    if (active?.call !== undefined)
-      this.#clock.defer(() => done(active.call?.printed(offset) ?? nothing));
-    else if (active?.live === undefined)
-      this.#clock.defer(() => done(active === undefined ? undefined : nothing));
-    // What cannot be read now is read later, or from the blob that it becomes.
-    else void readLog(active.live, offset, length).then(done, () => done(nothing));
+    const handle = this.#active.get(fence)?.handle;
+    if (handle === undefined) this.#clock.defer(() => done(undefined));
+    else handle.readLog(offset, length, done);
   }
 
   stop(done: () => void): void {
     if (!this.#stopped) {
       this.#stopped = true;
-      for (const active of this.#active.values()) active.call?.stop('NODE_STOPPING');
-      this.#runner.stop();
+      for (const active of this.#active.values())
+        if (!isSupervised(active)) active.handle?.cancel('now', 'NODE_STOPPING');
+      for (const runner of Object.values(this.#runners)) runner.stop?.();
     }
     this.#supervised.stopAll(done);
   }
@@ -252,4 +221,9 @@ class NodeExecutor implements ProcessExecutor {
     const outcome = failedOutcome(active, code, message, this.#clock);
     this.#clock.defer(() => active.done(outcome));
   }
+}
+
+/** Whether the execution's driver runs it in the supervisor. */
+function isSupervised({ execution }: Active): boolean {
+  return drivers[execution.spec.action.type].createJobFactory !== undefined;
 }

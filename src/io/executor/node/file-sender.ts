@@ -6,12 +6,12 @@ import type { BlobFile, BlobFolder } from '../../../core/cell/spec/types.ts';
 import type { Execution } from '../../../ports/executor.ts';
 import { inputsWithItem, placedFile, type FileShelf } from './files.ts';
 import { FILES_PER_LINE } from '../shared/limits.ts';
-import type { CacheHead, FilesHead, PlacedInput, RunHead } from '../shared/messages.ts';
+import type { CacheHead, FilesHead, JobHead, PlacedInput } from '../shared/messages.ts';
 
 type Entries = readonly (BlobFile | BlobFolder)[];
 
 interface ToldFiles {
-  readonly head: Pick<RunHead, 'inputs' | 'checkpoint'>;
+  readonly head: Pick<JobHead, 'inputs' | 'checkpoint'>;
   /** To be told before the head; none when all is in it. */
   readonly before: Iterator<FilesHead>;
 }

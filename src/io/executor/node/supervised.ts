@@ -9,10 +9,9 @@ import { isExclusive } from '../../../core/cell/spec/policy.ts';
 import type { Outcome } from '../../../core/cell/spec/types.ts';
 import type { Fence } from '../../../core/lib/ids.ts';
 import { SkeinError, type ErrorCode } from '../../../errors.ts';
-import type { Execution } from '../../../ports/executor.ts';
+import type { Progress } from '../../../ports/executor.ts';
 import { failedOutcome, joinedStop, timesOf, type Active } from './active.ts';
-import { commandEnvironment } from '../shared/environment.ts';
-import type { ExecutorInit } from './executor.ts';
+import type { ExecutorInit } from './executor-init.ts';
 import { recordAll, recordCaches, type FileShelf } from './files.ts';
 import { folderSize } from '../workdir/directory-size.ts';
 import { stopMessage } from '../drivers/job.ts';
@@ -22,55 +21,45 @@ import type { Line } from '../shared/lines.ts';
 import { systemMonotonicMs } from '../shared/messages.ts';
 import type {
   CachedHead,
-  CallHead,
   CancelHead,
   DeadlineHead,
+  DriverHead,
   FilesHead,
-  KeptHead,
-  LogHead,
-  ProgressHead,
-  RunHead,
+  JobHead,
   TakenHead,
 } from '../shared/messages.ts';
-import type { KeptLog } from '../process/output-log.ts';
+import { readLog, type KeptLog, type LiveLog } from '../process/output-log.ts';
+import type { Handle, JobRequest } from '../drivers/driver.ts';
 import { outcomeOfLine } from './outcome.ts';
-import { SentBundles } from '../drivers/function/sent-bundles.ts';
 import { SupervisorLink } from './supervisor-link.ts';
-import { contextOf, headOf, tellsMemory } from './execution-message.ts';
+import { headOf } from './execution-message.ts';
 import { toldCaches, toldFiles } from './file-sender.ts';
 import { commandFolder } from '../workdir/working-directory.ts';
-import { withServiceScript } from '../../../core/lib/service-script.ts';
 
 /** An execution with less on the disk is not what fills it. */
 const LARGEST_BYTES_MIN = 1024 * 1024;
 
-type Env = Readonly<Record<string, string>>;
-export type SupervisedAction = Exclude<
-  Execution['spec']['action'],
-  { readonly type: 'registered' }
->;
-
-export interface SupervisedHooks {
+export interface SupervisedEvents {
   /** It has ended, whatever the outcome. */
   readonly ended: (active: Active, outcome: Outcome) => void;
   /** Begins one that had to wait until a supervisor that ended was cleared away. */
   readonly begin: (active: Active) => void;
+  readonly supervisorStarted: () => void;
 }
 
 export class Supervised {
   readonly #init: ExecutorInit;
-  readonly #hooks: SupervisedHooks;
+  readonly #events: SupervisedEvents;
   readonly #link: SupervisorLink;
-  readonly #bundles: SentBundles;
   /** By message id. */
   readonly #told = new Map<number, Active>();
   /** Came while a supervisor that ended was being cleared away. */
   readonly #parked = new Set<Active>();
   #deadline = Number.POSITIVE_INFINITY;
 
-  constructor(init: ExecutorInit, hooks: SupervisedHooks) {
+  constructor(init: ExecutorInit, events: SupervisedEvents) {
     this.#init = init;
-    this.#hooks = hooks;
+    this.#events = events;
     this.#link = new SupervisorLink({
       workDir: init.workDir,
       pooledMax: init.maxPooled ?? POOLED_PER_CORE * availableParallelism(),
@@ -80,11 +69,6 @@ export class Supervised {
       onLine: (line) => this.#onLine(line),
       onLost: (why, couldWork) => this.#onSupervisorLost(why, couldWork),
       notify: (note) => init.observer.notify(note),
-    });
-    this.#bundles = new SentBundles({
-      send: (kind, head, body) => this.#link.send(kind, 0, JSON.stringify(head), body),
-      shelf: () => this.#shelf,
-      inUse: () => this.#bundlesInUse(),
     });
   }
 
@@ -102,36 +86,63 @@ export class Supervised {
   ensure(): boolean {
     if (this.#link.pid !== undefined) return true;
     if (!this.#link.ensure()) return false;
-    this.#bundles.clear();
+    this.#events.supervisorStarted();
     if (this.#deadline !== Number.POSITIVE_INFINITY) this.#sendDeadline();
     return true;
   }
 
   /** Where the files of an execution will be. @throws SkeinError NODE_EXHAUSTED */
   folderOf(id: number): string {
-    this.#requireSupervisor();
+    this.requireSupervisor();
     return commandFolder(this.#link.folder, id);
   }
 
   /** While a supervisor that ended is cleared away nothing can begin: keeps it for later. @returns whether it did. */
   park(active: Active): boolean {
-    if (this.#link.clearing) this.#parked.add(active);
-    return this.#link.clearing;
+    if (!this.#link.clearing) return false;
+    this.#parked.add(active);
+    active.handle = this.#handleOf(active);
+    return true;
   }
 
-  /** @throws what keeps it from being told; it is forgotten then. */
-  start(active: Active, action: SupervisedAction, env: Env): void {
-    this.#requireSupervisor();
+  /** Sends an execution to the supervisor, which must be running. Throws if the message cannot be built. */
+  start(active: Active, request: JobRequest): Handle {
+    const { execution } = active;
     try {
-      if (action.type === 'run') this.#startCommand(active, withServiceScript(action.command), env);
-      else this.#startCall(active, action, env);
+      const { head: files, before } = toldFiles(execution, () => this.shelf);
+      const head: JobHead = {
+        ...request.head,
+        ...headOf(execution.spec),
+        ...files,
+        ...toldCaches(execution, () => this.shelf),
+      };
+      this.#send(active, before, head, request.body);
     } catch (error) {
       this.#forget(active);
       throw error;
     }
+    active.request = request;
+    return this.#handleOf(active);
   }
 
-  stop(active: Active, word: CancelHead): void {
+  sendToDriver(head: DriverHead, body?: string): void {
+    this.#link.send('driver', 0, JSON.stringify(head), body);
+  }
+
+  #handleOf(active: Active): Handle {
+    return {
+      cancel: (mode, code) => this.#cancel(active, { mode, code }),
+      progress: () => active.progress,
+      readLog: (offset, length, done) => {
+        const nothing = (): void => done({ offset, bytes: new Uint8Array(0) });
+        if (active.live === undefined) this.#init.clock.defer(nothing);
+        // After a read error, the caller retries later or reads the finished log from its blob.
+        else void readLog(active.live, offset, length).then(done, nothing);
+      },
+    };
+  }
+
+  #cancel(active: Active, word: CancelHead): void {
     const { code } = word;
     // A second word to stop it, as the leader says until it is heard, must not take away what it printed.
     if (active.recording === 'output') return;
@@ -190,47 +201,8 @@ export class Supervised {
 
   // ── To the supervisor ──────────────────────────────────────────────────────────────────────────────────────────
 
-  #startCommand(active: Active, command: string, env: Env): void {
-    const { execution } = active;
-    const { head: files, before } = toldFiles(execution, () => this.#shelf);
-    const head: RunHead = {
-      command,
-      env: commandEnvironment(execution, env, this.#init.nodeName),
-      ...headOf(execution.spec),
-      ...files,
-      ...toldCaches(execution, () => this.#shelf),
-    };
-    this.#send(active, before, 'run', head, JSON.stringify(execution.params));
-  }
-
-  #startCall(
-    active: Active,
-    { bundle, export: name, sourceName }: Extract<SupervisedAction, { readonly type: 'bundle' }>,
-    env: Env,
-  ): void {
-    const { execution } = active;
-    this.#bundles.ensure(bundle, execution.bundle(bundle), sourceName);
-    const { head: files, before } = toldFiles(execution, () => this.#shelf);
-    const head: CallHead = {
-      bundle,
-      export: name,
-      sourceName,
-      ...headOf(execution.spec),
-      tellsMemory: tellsMemory(execution.spec),
-      ...files,
-      ...toldCaches(execution, () => this.#shelf),
-    };
-    this.#send(active, before, 'call', head, contextOf(execution, env));
-  }
-
   /** @param before goes first, a part each turn. */
-  #send(
-    active: Active,
-    before: Iterator<FilesHead>,
-    kind: 'run' | 'call',
-    head: RunHead | CallHead,
-    body: string,
-  ): void {
+  #send(active: Active, before: Iterator<FilesHead>, head: JobHead, body: string): void {
     const { id } = active;
     this.#told.set(id, active);
     this.#link.hold(true);
@@ -244,7 +216,7 @@ export class Supervised {
       }
       const stop = active.telling?.stop ?? '';
       active.telling = undefined;
-      this.#link.send(kind, id, JSON.stringify(head), body);
+      this.#link.send('start', id, JSON.stringify(head), body);
       if (stop !== '') this.#link.send('cancel', id, JSON.stringify(stop));
     };
     next(before.next());
@@ -258,20 +230,13 @@ export class Supervised {
     this.#link.send('deadline', 0, JSON.stringify(head));
   }
 
-  #requireSupervisor(): void {
+  requireSupervisor(): void {
     if (!this.ensure()) throw new SkeinError('NODE_EXHAUSTED', this.#link.problem);
   }
 
-  get #shelf(): FileShelf {
+  get shelf(): FileShelf {
     if (this.#init.files === undefined) throw new Error('this node keeps no files');
     return this.#init.files;
-  }
-
-  #bundlesInUse(): Set<string> {
-    const used = new Set<string>();
-    for (const { execution } of this.#told.values())
-      if (execution.spec.action.type === 'bundle') used.add(execution.spec.action.bundle);
-    return used;
   }
 
   // ── From the supervisor ────────────────────────────────────────────────────────────────────────────────────────
@@ -289,22 +254,14 @@ export class Supervised {
     const active = this.#told.get(line.id);
     if (line.kind === 'checkpoint') return this.#keep(line, active);
     if (active === undefined) return;
-    if (line.kind === 'progress') active.progress = JSON.parse(line.head) as ProgressHead;
-    else if (line.kind === 'log') active.live = JSON.parse(line.head) as LogHead;
+    if (line.kind === 'progress') active.progress = JSON.parse(line.head) as Progress;
+    else if (line.kind === 'log') active.live = JSON.parse(line.head) as LiveLog;
     else if (line.kind === 'taken')
       active.taken.push(...(JSON.parse(line.head) as TakenHead).files);
     else if (line.kind === 'cached') active.cached.push(JSON.parse(line.head) as CachedHead);
-    else if (line.kind === 'kept') active.kept = this.#takenLog(JSON.parse(line.head) as KeptHead);
-    else if (line.kind === 'absent') this.#sendBundleAgain(active);
+    else if (line.kind === 'kept') active.kept = this.#takenLog(JSON.parse(line.head) as KeptLog);
+    else if (line.kind === 'absent') active.request?.onAbsent?.();
     else if (line.kind === 'end') this.#onEnd(active, line);
-  }
-
-  /** It is not where the supervisor had put it. */
-  #sendBundleAgain({ execution }: Active): void {
-    const { action } = execution.spec;
-    if (action.type !== 'bundle') return;
-    this.#bundles.forget(action.bundle);
-    this.#bundles.ensure(action.bundle, execution.bundle(action.bundle), action.sourceName);
   }
 
   /** Where no files are kept there is no log but the tail. */
@@ -324,13 +281,13 @@ export class Supervised {
       return this.#finish(active, outcome);
     // Until its files are blobs it runs on: it can be cancelled, and another cannot take its fence.
     active.recording = hasFiles ? 'files' : 'output';
-    const caches = recordCaches(active.execution, cached, () => this.#shelf);
+    const caches = recordCaches(active.execution, cached, () => this.shelf);
     const files = recordAll(
       outcome,
       active.taken,
       hasFiles ? outputs : [],
       kept,
-      this.#shelf,
+      this.shelf,
       observer,
     );
     void Promise.all([files, caches]).then(([whole]) => {
@@ -357,7 +314,7 @@ export class Supervised {
       if (active.recording === '') this.#fail(active, code, why);
     const parked = [...this.#parked];
     this.#parked.clear();
-    for (const active of parked) this.#hooks.begin(active);
+    for (const active of parked) this.#events.begin(active);
   }
 
   // ── Ends ───────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -368,11 +325,8 @@ export class Supervised {
 
   #finish(active: Active, outcome: Outcome): void {
     this.#forget(active);
-    const { action } = active.execution.spec;
-    // It may have been the bundle that there was no room for: it is sent again with the next call.
-    if (outcome.error?.code === 'NODE_EXHAUSTED' && action.type === 'bundle')
-      this.#bundles.forget(action.bundle);
-    this.#hooks.ended(active, outcome);
+    active.request?.onEnd?.(outcome);
+    this.#events.ended(active, outcome);
   }
 
   #forget({ id }: Active): void {

@@ -17,6 +17,7 @@ import { ProcessKiller } from '../process/process-killer.ts';
 import { keepSpareDescriptors } from '../process/spare-descriptors.ts';
 import { clipText } from '../shared/tail.ts';
 import { supervisorFolder } from '../workdir/working-directory.ts';
+import { sweepDrivers } from '../drivers/registry.ts';
 
 /** After so many supervisors in a row that did not get ready, the next one is tried only after a while. */
 const FAILURES_MAX = 3;
@@ -86,7 +87,8 @@ export class SupervisorLink {
       owns: (mark: string) => mark.startsWith(`${scope}/`),
       known: new Map<number, string>(),
     };
-    const clean = await this.#killer.kill(query);
+    const killed = await this.#killer.kill(query);
+    const clean = (await sweepDrivers(`${scope}/`)) && killed;
     if (query.known.size > 0)
       notify({
         level: 'warn',
@@ -238,6 +240,7 @@ export class SupervisorLink {
     const own = `${this.#scope}/${this.#boot}-`;
     void this.#killer
       .kill({ groups: new Set(), owns: (mark) => mark.startsWith(own), known: new Map() })
+      .then(() => sweepDrivers(own))
       .then(() => {
         this.#state = 'idle';
         if (this.#onStopped.length > 0) this.#stopped();

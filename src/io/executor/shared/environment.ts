@@ -1,8 +1,6 @@
 /** The environment variables of modules: the node's own without what is Skein's, then the pipeline's, then SKEIN_*. */
 import type { Json } from '../../../core/cell/spec/types.ts';
-import type { Execution, ExecutionItem } from '../../../ports/executor.ts';
-import { ITEM_PATH_VARIABLE, MARKER_VARIABLE } from './messages.ts';
-import { inputPath } from '../workdir/working-directory.ts';
+import { MARKER_VARIABLE } from './messages.ts';
 
 /**
  * What modules get of the node's environment. The node's own options are left out, since one of them may be the
@@ -38,26 +36,6 @@ export function supervisorEnvironment(
   return kept;
 }
 
-/** @param pipelineEnv `env` of run and module, expressions resolved. Ours come last: a module cannot fake its identity. */
-export function commandEnvironment(
-  execution: Execution,
-  pipelineEnv: Readonly<Record<string, string>>,
-  nodeName: string,
-): Record<string, string> {
-  const { memory = 0 } = execution;
-  return {
-    ...pipelineEnv,
-    SKEIN_RUN_ID: execution.runId,
-    SKEIN_MODULE: execution.spec.name,
-    SKEIN_ATTEMPT: String(execution.attempt),
-    SKEIN_FENCE: String(execution.fence),
-    SKEIN_NODE: nodeName,
-    ...(memory === 0 ? {} : { SKEIN_MEMORY: String(memory) }),
-    SKEIN_IDEMPOTENCY_KEY: execution.idempotencyKey,
-    ...(execution.item === undefined ? {} : { SKEIN_ITEM_INDEX: String(execution.item.index) }),
-  };
-}
-
 /** Resolves `${{ … }}` in the values of `env`. Throws SkeinError; its code becomes the module's. */
 export type EvaluateEnv = (
   env: Readonly<Record<string, string>>,
@@ -83,14 +61,4 @@ export interface EvaluatedItem {
   readonly value: Json;
   readonly written?: Json;
   readonly path?: string;
-}
-
-/** @param folder of the execution. */
-export function evaluatedItem(
-  { file, ...item }: ExecutionItem,
-  folder: () => string,
-): EvaluatedItem {
-  return file === null
-    ? item
-    : { ...item, path: inputPath(folder(), ITEM_PATH_VARIABLE, file.path) };
 }

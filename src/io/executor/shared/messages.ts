@@ -1,16 +1,12 @@
 /**
- * Messages between the node and its supervisor (heads; see lines.ts for the form).
+ * The heads of the messages between the node and its supervisor. lines.ts describes the framing.
  *
- *     node → supervisor   init, files, run, bundle, drop, call, cancel, deadline, stop
+ *     node → supervisor   init, files, start, driver, cancel, deadline, stop
  *     supervisor → node   ready, note, log, kept, taken, cached, progress, checkpoint, absent, end
- *     supervisor → host   call, abort
- *     host → supervisor   end, fatal, output, progress
  */
-import type { FileMarks, OutputSpec } from '../../../core/cell/spec/types.ts';
+import type { FileMarks, ModuleAction, OutputSpec } from '../../../core/cell/spec/types.ts';
 import type { ErrorCode } from '../../../errors.ts';
 import type { KeyedCache } from '../../../records/module.ts';
-import type { Progress } from '../../../ports/executor.ts';
-import type { KeptLog, LiveLog } from '../process/output-log.ts';
 
 export type CancelMode = 'grace' | 'now';
 
@@ -33,10 +29,12 @@ export interface InitHead {
 /** Tells where the file is that an item of a `foreach` is. */
 export const ITEM_PATH_VARIABLE = 'SKEIN_ITEM_PATH';
 
-/** `run`: body = params as JSON, written to SKEIN_PARAMS_FILE as it is. */
-export interface RunHead {
-  readonly command: string;
-  readonly env: Readonly<Record<string, string>>;
+/** The environment variable that holds the path of the checkpoint directory. */
+export const CHECKPOINT_VARIABLE = 'SKEIN_CHECKPOINT_DIR';
+
+/** The fields of a `start` message that all drivers share. Each driver adds its own, and defines the body. */
+export interface JobHead {
+  readonly driver: ModuleAction['type'];
   readonly timeoutMs: number;
   /** @default that of `init` */
   readonly graceMs?: number;
@@ -120,42 +118,10 @@ export interface TakenFile {
   readonly link?: string;
 }
 
-/** `bundle`. `drop` has the same head. */
-export interface BundleHead {
-  readonly hash: string;
-  /** The file of it on this disk, absolute; absent: body = source as a JSON string. */
-  readonly file?: string;
-}
-
-/** `call`: body = CallContext. */
-export interface CallHead {
-  readonly bundle: string;
-  readonly export: string;
-  readonly sourceName: string;
-  readonly timeoutMs: number;
-  /** @default that of `init` */
-  readonly graceMs?: number;
-  readonly exclusive: boolean;
-  readonly effectful: boolean;
-  /** Its `retry` asks for MODULE_MEMORY: then it ends so, too, when it throws after a process of it was killed. */
-  readonly tellsMemory?: boolean;
-  readonly inputs: readonly PlacedInput[];
-  readonly outputs: readonly OutputSpec[];
-  /** Also of a failure. */
-  readonly outputsOnFailure?: boolean;
-  readonly checkpoint?: CheckpointHead;
-  readonly caches?: readonly CacheHead[];
-  /** From the supervisor to the host, in place of the two: the function has files. */
-  readonly place?: CallPlace;
-}
-
-/** Where a function finds its inputs, and leaves its outputs. */
-export interface CallPlace {
-  readonly workDir: string;
-  /** Paths by variable. */
-  readonly inputs: Readonly<Record<string, string>>;
-  /** '' = it has none. */
-  readonly checkpointDir: string;
+/** Head of `driver`: a message from a driver's runner to its job factory. */
+export interface DriverHead {
+  readonly driver: ModuleAction['type'];
+  readonly message: object;
 }
 
 export interface CancelHead {
@@ -169,15 +135,6 @@ export interface DeadlineHead {
   /** The system's monotonic clock in this process: subtracts the time that the message lay unread. */
   readonly sentAtMs: number;
 }
-
-/** `log`: what an execution prints can be read there. */
-export type LogHead = LiveLog;
-
-/** `kept`, before `end`: its whole output, for the node to take. */
-export type KeptHead = KeptLog;
-
-/** `progress`. From a host it is checked by the supervisor. */
-export type ProgressHead = Progress;
 
 /** `end`: body = output values. From a host it is data of code that is not ours: the node checks every field. */
 export interface EndHead {

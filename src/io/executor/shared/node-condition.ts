@@ -3,7 +3,6 @@
  * node takes nothing for a while), or the module failed. All that carries out executions asks here.
  */
 import { isSkeinError, type ErrorCode } from '../../../errors.ts';
-import type { SupervisorFolder } from '../workdir/supervisor-directory.ts';
 
 /** What a node runs out of, whatever the module: another node may have it, and this one later. */
 const lacks: Readonly<Record<string, string>> = {
@@ -37,17 +36,6 @@ export function messageOfError(error: unknown): string {
   if (code === 'E2BIG')
     return 'the command with its environment is larger than the system allows (E2BIG): hand big values over as files';
   return lackOf(error) ?? (error instanceof Error ? message : String(error));
-}
-
-/**
- * Asked when an execution has failed by itself, for instance with an exit code.
- * @param made what `ensure` of the folder gave when it began.
- * @returns what the node lacked meanwhile, so that the failure says nothing of the module; '' = nothing.
- */
-export function lackAtEnd(folder: SupervisorFolder, made: number): string {
-  return folder.lostSince(made)
-    ? 'the work folder of this node was removed while it was executed'
-    : folder.room.lackSince(made);
 }
 
 /**

@@ -1,5 +1,5 @@
 /** Files that were told before the message of their execution (file-sender.ts), as the supervisor hears them. */
-import type { CallHead, FilesHead, PlacedInput, RunHead } from '../shared/messages.ts';
+import type { FilesHead, JobHead, PlacedInput } from '../shared/messages.ts';
 
 export class HeardFiles {
   readonly #lists = new Map<number, PlacedInput['files'][number][][]>();
@@ -11,7 +11,7 @@ export class HeardFiles {
   }
 
   /** @returns the head with all that was told before it. */
-  fill<Head extends RunHead | CallHead>(id: number, head: Head): Head {
+  fill(id: number, head: JobHead): JobHead {
     const lists = this.#lists.get(id);
     if (lists === undefined) return head;
     this.#lists.delete(id);

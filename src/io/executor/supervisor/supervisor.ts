@@ -11,15 +11,13 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { Socket } from 'node:net';
-import type { Progress } from '../../../ports/executor.ts';
+import { assert } from '../../../core/lib/assert.ts';
 import { removeTree } from '../../disk/remove-tree.ts';
 import { inParallel } from '../../in-parallel.ts';
-import { CallJob } from '../drivers/function/call-job.ts';
-import { CommandJob } from '../drivers/command/command-job.ts';
 import { HeardFiles } from './file-receiver.ts';
-import { HostPool } from '../drivers/function/host-pool.ts';
-import type { Job, JobEnd, JobTools } from '../drivers/job.ts';
-import { Launchers } from '../drivers/command/launchers.ts';
+import { processGroupsOf } from '../drivers/job.ts';
+import type { Job, JobEnd, JobFactory, JobTools } from '../drivers/job.ts';
+import { forEachDriver, sweepDrivers } from '../drivers/registry.ts';
 import {
   FILES_PER_LINE,
   LINE_LENGTH_MAX,
@@ -31,29 +29,21 @@ import type { Line } from '../shared/lines.ts';
 import { MemoryWatch } from '../process/memory-watch.ts';
 import { systemMonotonicMs } from '../shared/messages.ts';
 import type {
-  BundleHead,
-  CallHead,
   CancelHead,
   DeadlineHead,
+  DriverHead,
   FilesHead,
   InitHead,
+  JobHead,
   NoteHead,
-  RunHead,
   TakenHead,
 } from '../shared/messages.ts';
-import type { LiveLog } from '../process/output-log.ts';
 import { PipeStock } from '../process/output-pipe.ts';
 import { ProcessKiller } from '../process/process-killer.ts';
-import { ProcessTable } from '../process/process-table.ts';
-import { findPerl, findShell } from '../drivers/command/shell.ts';
 import { keepSpareDescriptors } from '../process/spare-descriptors.ts';
 import { StopSignals } from '../process/stop-signals.ts';
 import { SupervisorFolder } from '../workdir/supervisor-directory.ts';
 import { supervisorFolder } from '../workdir/working-directory.ts';
-
-/** Daemons of modules that have ended are looked for so soon after the end, and never for more than 5 % of the time. */
-const SWEEP_MS = 500;
-const SWEEP_SHARE = 20;
 
 class Supervisor {
   readonly #init: InitHead;
@@ -61,14 +51,12 @@ class Supervisor {
   readonly #jobs = new Map<number, Job>();
   readonly #killer = new ProcessKiller();
   readonly #tools: JobTools;
-  readonly #pool: HostPool;
+  readonly #factories: Readonly<Record<JobHead['driver'], JobFactory | undefined>>;
   /** Of executions whose message has not come yet. */
   readonly #files = new HeardFiles();
   #deadline = Number.POSITIVE_INFINITY;
   #deadlineTimer: NodeJS.Timeout | undefined;
   #readingProgress = false;
-  #sweeping = false;
-  #sweepWaitMs = SWEEP_MS;
   #ending = false;
 
   constructor(init: InitHead, writer: LineWriter, signals: StopSignals) {
@@ -77,41 +65,30 @@ class Supervisor {
     const folder = supervisorFolder(init.workDir, init.boot);
     const root = new SupervisorFolder(folder);
     root.ensure();
-    const shell = findShell(init.env['PATH'] ?? '');
-    const onEnd: JobEnd = (...end) => this.#onEnd(...end);
-    const onProgress = (id: number, progress: Progress): void =>
-      writer.send('progress', id, JSON.stringify(progress));
-    const onLive = (id: number, live: LiveLog): void =>
-      writer.send('log', id, JSON.stringify(live));
-    const onCheckpoint: JobTools['onCheckpoint'] = (id, taken) =>
-      writer.send('checkpoint', id, JSON.stringify(taken));
-    const onCached: JobTools['onCached'] = (id, cached) =>
-      writer.send('cached', id, JSON.stringify(cached));
+    const sender =
+      (kind: string) =>
+      (id: number, head: object = {}): void =>
+        writer.send(kind, id, JSON.stringify(head));
     this.#tools = {
       init,
       folder,
       root,
       signals,
-      shell,
       pipes: new PipeStock(folder),
-      launchers: new Launchers({
-        perl: findPerl(init.env['PATH'] ?? ''),
-        countMax: init.launchersMax,
-        mark: `${init.scope}/${init.boot}-launcher`,
-        signals,
-        onLost: () => this.#onLauncherLost(),
-      }),
       killer: this.#killer,
       memory: new MemoryWatch(),
-      onEnd,
-      onLive,
-      onProgress,
-      onCheckpoint,
-      onCached,
-      onAbsent: (id) => writer.send('absent', id),
+      jobs: this.#jobs,
+      notify: (note) => this.#note(note),
+      onFatal: (reason) => this.#onFatal(reason),
+      onEnd: (...end) => this.#onEnd(...end),
+      onLive: sender('log'),
+      onProgress: sender('progress'),
+      onCheckpoint: sender('checkpoint'),
+      onCached: sender('cached'),
+      onAbsent: sender('absent'),
     };
     setInterval(() => void this.#readProgress(), PROGRESS_READ_MS).unref();
-    this.#pool = new HostPool(this.#tools);
+    this.#factories = forEachDriver((driver) => driver.createJobFactory?.(this.#tools));
   }
 
   /** Removes the files of earlier supervisors of this data directory. The node has killed their processes. */
@@ -128,18 +105,14 @@ class Supervisor {
       case 'files':
         this.#files.add(line.id, JSON.parse(line.head) as FilesHead);
         return;
-      case 'run':
-        this.#run(line);
+      case 'start':
+        this.#start(line);
         return;
-      case 'call':
-        this.#call(line);
+      case 'driver': {
+        const { driver, message } = JSON.parse(line.head) as DriverHead;
+        this.#factories[driver]?.receive?.(message, line.body);
         return;
-      case 'bundle':
-        this.#bundle(JSON.parse(line.head) as BundleHead, line.body);
-        return;
-      case 'drop':
-        this.#pool.bundles.drop((JSON.parse(line.head) as BundleHead).hash);
-        return;
+      }
       case 'cancel': {
         const { mode, code } = JSON.parse(line.head) as CancelHead;
         this.#jobs.get(line.id)?.cancel(mode, code);
@@ -164,10 +137,11 @@ class Supervisor {
   async end(tidy: boolean): Promise<void> {
     if (this.#ending) return;
     this.#ending = true;
-    this.#pool.stop();
+    for (const factory of Object.values(this.#factories)) factory?.stop?.();
     const own = `${this.#init.scope}/${this.#init.boot}-`;
-    const groups = this.#groupsOfCommands();
+    const groups = processGroupsOf(this.#jobs);
     await this.#killer.kill({ groups, owns: (mark) => mark.startsWith(own), known: new Map() });
+    await sweepDrivers(own);
     try {
       if (tidy) await removeTree(this.#tools.folder);
     } finally {
@@ -175,80 +149,26 @@ class Supervisor {
     }
   }
 
-  #groupsOfCommands(): Set<number> {
-    const groups = new Set<number>();
-    for (const job of this.#jobs.values())
-      if (job instanceof CommandJob && job.pid !== undefined) groups.add(job.pid);
-    return groups;
-  }
-
-  /** A launcher is a part of the supervisor: whoever kills the parent of a command has killed that. */
-  #onLauncherLost(): void {
+  #onFatal(reason: string): void {
     if (this.#ending) return;
-    process.stderr.write('the process that had started a command was killed\n');
+    process.stderr.write(`${reason}\n`);
     void this.end(false);
   }
 
-  #run(line: Line): void {
-    const job = new CommandJob(
-      line.id,
-      this.#files.fill(line.id, JSON.parse(line.head) as RunHead),
-      this.#tools,
-    );
-    this.#jobs.set(job.id, job);
-    if (this.#fenced(job)) return;
-    job.start(line.body);
-  }
-
-  #call(line: Line): void {
-    const job = new CallJob(
-      line.id,
-      this.#files.fill(line.id, JSON.parse(line.head) as CallHead),
-      line.head,
-      line.body,
-      this.#tools,
-    );
-    this.#jobs.set(job.id, job);
-    if (this.#fenced(job)) return;
-    job.prepare(() => this.#pool.call(job));
-  }
-
-  #bundle(head: BundleHead, body: string): void {
-    try {
-      this.#tools.root.ensure();
-      this.#keepBundle(head, body);
-    } catch (error) {
-      this.#bundleFailed(error);
-    }
-    this.#pool.sentAgain(head.hash);
-  }
-
-  #keepBundle({ hash, file }: BundleHead, body: string): void {
-    if (file === undefined) this.#pool.bundles.write(hash, JSON.parse(body) as string);
-    else this.#pool.bundles.copy(hash, file).catch((error: unknown) => this.#bundleFailed(error));
-  }
-
-  #bundleFailed(error: unknown): void {
-    this.#note({
-      level: 'error',
-      event: 'bundle-not-written',
-      message: `a bundle could not be written: ${String(error)}`,
-    });
-  }
-
-  /** An exclusive module is not even started after the deadline. */
-  #fenced(job: Job): boolean {
-    if (!job.exclusive || performance.now() < this.#deadline) return false;
-    job.cancel('now', 'MODULE_FENCED');
-    return true;
+  #start({ id, head: headText, body }: Line): void {
+    const head = this.#files.fill(id, JSON.parse(headText) as JobHead);
+    const factory = this.#factories[head.driver];
+    assert(factory !== undefined, 'a driver that starts jobs must have a job factory');
+    const job = factory.create(id, head, headText);
+    this.#jobs.set(id, job);
+    // An exclusive module must not start after the fence deadline.
+    if (job.exclusive && performance.now() >= this.#deadline) job.cancel('now', 'MODULE_FENCED');
+    else job.start(body);
   }
 
   #onEnd(...[id, head, values, log, problem, taken]: Parameters<JobEnd>): void {
-    const job = this.#jobs.get(id);
     // What dies because all is ended has no outcome of its own.
-    if (this.#ending || job === undefined || !this.#jobs.delete(id)) return;
-    if (job instanceof CallJob) this.#pool.forget(job);
-    else this.#sweepSoon();
+    if (this.#ending || !this.#jobs.delete(id)) return;
     if (problem !== '')
       this.#note({
         level: 'warn',
@@ -270,8 +190,8 @@ class Supervisor {
     if (this.#jobs.size > 0) this.#tools.root.room.look();
     if (this.#readingProgress) return;
     this.#readingProgress = true;
-    const commands = [...this.#jobs.values()].filter((job) => job instanceof CommandJob);
-    await inParallel(commands, (job) => job.readProgress());
+    const polled = [...this.#jobs.values()].filter((job) => job.readProgress !== undefined);
+    await inParallel(polled, async (job) => job.readProgress?.());
     this.#readingProgress = false;
   }
 
@@ -299,35 +219,6 @@ class Supervisor {
 
   #fenceAll(): void {
     for (const job of this.#jobs.values()) if (job.exclusive) job.cancel('now', 'MODULE_FENCED');
-  }
-
-  #sweepSoon(): void {
-    if (this.#sweeping) return;
-    this.#sweeping = true;
-    setTimeout(() => this.#sweep(), this.#sweepWaitMs);
-  }
-
-  /** Daemons that left group and session of a module that has ended. */
-  #sweep(): void {
-    this.#sweeping = false;
-    const startedAt = performance.now();
-    const own = `${this.#init.scope}/${this.#init.boot}-`;
-    const owns = (mark: string): boolean =>
-      mark.startsWith(own) &&
-      !mark.startsWith(`${own}h`) &&
-      mark !== `${own}launcher` &&
-      !this.#jobs.has(Number(mark.slice(own.length)));
-    const running = this.#groupsOfCommands();
-    const groups = new Set(this.#tools.launchers.giveUpHolding((pid) => running.has(pid)));
-    const query = { groups, owns, known: new Map<number, string>() };
-    try {
-      if (groups.size > 0 || new ProcessTable().findTree(query).length > 0)
-        void this.#killer.kill(query);
-    } catch {
-      // The table cannot be read now.
-      this.#sweepSoon();
-    }
-    this.#sweepWaitMs = Math.max(SWEEP_MS, (performance.now() - startedAt) * SWEEP_SHARE);
   }
 
   #note(note: NoteHead): void {

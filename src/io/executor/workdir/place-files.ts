@@ -3,11 +3,12 @@ import { constants, statSync, type Stats } from 'node:fs';
 import { chmod, copyFile, link, mkdir, rm, stat, symlink } from 'node:fs/promises';
 import path from 'node:path';
 import { SkeinError } from '../../../errors.ts';
+import { sameOnWindows, windowsProblem } from '../../../protocol/tree-codec.ts';
 import { isSealed, isUnsynced } from '../../blobs/layout.ts';
 import { copyWithHoles } from '../../disk/holes.ts';
 import { mark } from '../../file-marks.ts';
 import { inParallel } from '../../in-parallel.ts';
-import type { PlacedFile } from '../shared/messages.ts';
+import type { PlacedFile, PlacedInput } from '../shared/messages.ts';
 
 /**
  * Smaller files are copied where the disk cannot clone: a copy is the module's own, to write to as well. Of larger ones a
@@ -139,4 +140,20 @@ export async function intact(source: string): Promise<Stats> {
       `somebody wrote to ${path.basename(source)} before the module began`,
     );
   return stats;
+}
+
+/** @throws SkeinError MODULE_INPUT: files that other machines made may have names that this one cannot give. */
+export function checkForWindows({ variable, files }: PlacedInput): void {
+  const paths = files.map((file) => file.path);
+  const refuse = (where: string, why: string): SkeinError =>
+    new SkeinError(
+      'MODULE_INPUT',
+      `input ${variable}: ${JSON.stringify(where.slice(0, 200))} cannot be a file on Windows: ${why}. Rename it where it is made, or require another system with \`os\``,
+    );
+  for (const where of paths) {
+    const why = windowsProblem(where);
+    if (why !== '') throw refuse(where, why);
+  }
+  const twice = sameOnWindows(paths);
+  if (twice !== '') throw refuse(twice, 'another file of this input differs only in case');
 }

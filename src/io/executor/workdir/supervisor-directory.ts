@@ -40,3 +40,14 @@ export class SupervisorFolder {
     return made < this.#madeAt || !existsSync(this.#mark);
   }
 }
+
+/**
+ * Asked when an execution has failed by itself, for instance with an exit code.
+ * @param made what `ensure` of the folder gave when it began.
+ * @returns what the node lacked meanwhile, so that the failure says nothing of the module; '' = nothing.
+ */
+export function lackAtEnd(folder: SupervisorFolder, made: number): string {
+  return folder.lostSince(made)
+    ? 'the work folder of this node was removed while it was executed'
+    : folder.room.lackSince(made);
+}

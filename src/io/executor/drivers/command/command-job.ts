@@ -13,14 +13,14 @@ import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { assert, unreachable } from '../../../../core/lib/assert.ts';
 import type { ErrorCode } from '../../../../errors.ts';
-import { startCommand, type CommandProcess } from './command-process.ts';
+import { startCommand, type CommandProcess, type CommandTools } from './command-process.ts';
 import { verdictOn, type Verdict } from './command-verdict.ts';
 import { endWithLog, stopMessage } from '../job.ts';
-import type { Job, JobTools } from '../job.ts';
+import type { Job } from '../job.ts';
 import { memoryOf } from '../../process/memory-watch.ts';
 import { JobFiles } from '../job-files.ts';
 import { KILL_WAIT_MS, LINGER_MS, TIMER_MS_MAX } from '../../shared/limits.ts';
-import type { CancelMode, EndHead, RunHead } from '../../shared/messages.ts';
+import type { CancelMode, EndHead, JobHead } from '../../shared/messages.ts';
 import { codeOfError, messageOfError, tailAtEnd } from '../../shared/node-condition.ts';
 import { OutputLog } from '../../process/output-log.ts';
 import type { WorkFolder } from '../../workdir/working-directory.ts';
@@ -30,6 +30,12 @@ const GROUP_POLL_MS = 20;
 const GROUP_POLL_MAX_MS = 250;
 /** The folder of a longer command is not used again: it gains little, and may have given it to a container. */
 const BRIEF_MS = 100;
+
+/** Head of a command's `start` message. The body is written to SKEIN_PARAMS_FILE unchanged. */
+export interface RunHead extends JobHead {
+  readonly command: string;
+  readonly env: Readonly<Record<string, string>>;
+}
 
 /** `code`: why the command is made to end; '' = it ended by itself. */
 type State =
@@ -45,7 +51,7 @@ type State =
 export class CommandJob implements Job {
   readonly id: number;
   readonly exclusive: boolean;
-  readonly #tools: JobTools;
+  readonly #tools: CommandTools;
   readonly #head: RunHead;
   readonly #log: OutputLog;
   readonly #files: JobFiles;
@@ -57,7 +63,7 @@ export class CommandJob implements Job {
   #timers: NodeJS.Timeout[] = [];
   #timeout: NodeJS.Timeout | undefined;
 
-  constructor(id: number, head: RunHead, tools: JobTools) {
+  constructor(id: number, head: RunHead, tools: CommandTools) {
     this.id = id;
     this.exclusive = head.exclusive;
     this.#head = head;
@@ -67,7 +73,7 @@ export class CommandJob implements Job {
   }
 
   /** The group that all processes of the command belong to, as long as it has not ended. */
-  get pid(): number | undefined {
+  get processGroup(): number | undefined {
     return this.#process?.pid;
   }
 
@@ -94,7 +100,7 @@ export class CommandJob implements Job {
     try {
       this.#madeAt = this.#tools.root.ensure();
       const folder = this.#files.make(params);
-      if (this.#files.hasInputs) void this.#place(folder);
+      if (this.#files.hasBeforeStart) void this.#place(folder);
       else this.#run(folder, {});
     } catch (error) {
       this.#onStartFailed(error);
@@ -103,9 +109,8 @@ export class CommandJob implements Job {
 
   async #place(folder: WorkFolder): Promise<void> {
     try {
-      const { inputs, checkpointDir } = await this.#files.place();
-      const checkpoint = checkpointDir === '' ? {} : { SKEIN_CHECKPOINT_DIR: checkpointDir };
-      if (this.#state.name === 'preparing') this.#run(folder, { ...inputs, ...checkpoint });
+      const variables = await this.#files.beforeStart();
+      if (this.#state.name === 'preparing') this.#run(folder, variables);
     } catch (error) {
       this.#onStartFailed(error);
     }
@@ -218,7 +223,7 @@ export class CommandJob implements Job {
   /** lingering → settling → ended, of what has failed by being slow. */
   async #settleLate(process: CommandProcess): Promise<void> {
     this.#become({ name: 'settling', process }, 'lingering');
-    const taken = await this.#files.takeOfFailure();
+    const taken = await this.#files.afterFailure();
     this.#end({ ...this.#stopped('MODULE_TIMEOUT'), taken });
   }
 

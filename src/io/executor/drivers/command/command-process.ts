@@ -16,11 +16,17 @@ import { killQuietly } from '../../process/process-killer.ts';
 import { groupLives, noteTree } from '../../process/process-table.ts';
 import type { TreeQuery } from '../../process/process-table.ts';
 import { ProgressFile } from '../../workdir/progress-file.ts';
-import { shellArguments } from './shell.ts';
+import { shellArguments, type Shell } from './shell.ts';
 import type { WorkFolder } from '../../workdir/working-directory.ts';
 
 /** How a shell says that its last command was ended by SIGKILL. */
 const KILLED_CODE = 128 + constants.signals.SIGKILL;
+
+export interface CommandTools extends JobTools {
+  /** Is undefined if the node has neither bash nor sh. */
+  readonly shell: Shell | undefined;
+  readonly launchers: Launchers;
+}
 
 export interface CommandInit {
   readonly command: string;
@@ -30,7 +36,10 @@ export interface CommandInit {
   /** What all processes of the module carry in their environment. */
   readonly mark: string;
   readonly log: OutputLog;
-  readonly tools: Pick<JobTools, 'init' | 'shell' | 'pipes' | 'launchers' | 'killer' | 'memory'>;
+  readonly tools: Pick<
+    CommandTools,
+    'init' | 'shell' | 'pipes' | 'launchers' | 'killer' | 'memory'
+  >;
   /** There is no process, as is known a moment after `startCommand`. */
   readonly onStartFailed: (error: Error) => void;
   readonly onExit: () => void;

@@ -1,11 +1,9 @@
 /** What a command that ended by itself has come to: its values and files, or why it failed and whose fault that is. */
 import { existsSync } from 'node:fs';
 import { constants } from 'node:os';
-import { basename } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import type { ErrorCode } from '../../../../errors.ts';
 import {
-  changedMessage,
   failureOfTaking,
   starvedMessage,
   stoppedFromOutsideMessage,
@@ -14,8 +12,8 @@ import {
 import type { JobFiles } from '../job-files.ts';
 import type { CommandExit } from './launcher.ts';
 import type { MemoryUse } from '../../process/memory-watch.ts';
-import type { RunHead, TakenFile } from '../../shared/messages.ts';
-import { lackAtEnd } from '../../shared/node-condition.ts';
+import type { JobHead, TakenFile } from '../../shared/messages.ts';
+import { lackAtEnd } from '../../workdir/supervisor-directory.ts';
 import { hasMarkBeforeProgram, whyNotExecuted } from './exec-failure.ts';
 import { readOutput } from '../../workdir/output-file.ts';
 import { endedByStopSignal, SIGNAL_SPREAD_MS } from '../../process/stop-signals.ts';
@@ -33,7 +31,7 @@ export interface Verdict {
 export interface EndedCommand {
   readonly exit: CommandExit;
   readonly memory: Pick<MemoryUse, 'peak' | 'starved'>;
-  readonly head: RunHead;
+  readonly head: JobHead;
   readonly files: JobFiles;
   /** @returns the end of what it printed. */
   readonly printed: () => string;
@@ -48,7 +46,7 @@ export async function verdictOn(command: EndedCommand): Promise<Verdict> {
   const verdict = await outcomeOf(command);
   // What the node is to blame for is no failure of the module: it is executed again.
   const hasFailed = verdict.code !== '' && !verdict.code.startsWith('NODE_');
-  return hasFailed ? { ...verdict, taken: await command.files.takeOfFailure() } : verdict;
+  return hasFailed ? { ...verdict, taken: await command.files.afterFailure() } : verdict;
 }
 
 async function outcomeOf(command: EndedCommand): Promise<Verdict> {
@@ -68,17 +66,17 @@ async function outcomeOf(command: EndedCommand): Promise<Verdict> {
 
 async function success(command: EndedCommand): Promise<Verdict> {
   const { files } = command;
-  const changed = files.changed();
-  if (changed !== '') return { code: 'MODULE_INPUT', message: changedMessage(basename(changed)) };
+  const rejected = files.verify();
+  if (rejected !== undefined) return rejected;
   // A module may remove the file, and then it has no values; but not when others have removed it.
   if (!existsSync(files.output) && lackOf(command) !== '')
     return failure(command, 'MODULE_OUTPUT', 'what it had written is gone');
   const read = readOutput(files.output);
   if (!read.ok) return { code: 'MODULE_OUTPUT', message: read.message };
   const values = JSON.stringify(read.values);
-  if (!files.hasOutputs) return { code: '', message: '', values };
+  if (!files.hasAfterExit) return { code: '', message: '', values };
   try {
-    return { code: '', message: '', values, taken: await files.take() };
+    return { code: '', message: '', values, taken: await files.afterSuccess() };
   } catch (error) {
     return failureOfTaking(error);
   }

@@ -11,30 +11,38 @@
  * has returned; from then on it cannot be stopped, since its process may already run another function.
  */
 import { performance } from 'node:perf_hooks';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import { assert, unreachable } from '../../../../core/lib/assert.ts';
 import type { ErrorCode } from '../../../../errors.ts';
 import {
-  changedMessage,
   endWithLog,
   failureOfTaking,
   starvedMessage,
   stopMessage,
   stoppedFromOutsideMessage,
 } from '../job.ts';
-import type { Job, JobEnd, JobTools } from '../job.ts';
+import type { Job, JobTools } from '../job.ts';
 import { JobFiles } from '../job-files.ts';
 import { TIMER_MS_MAX } from '../../shared/limits.ts';
 import { memoryOf, type MemoryUse } from '../../process/memory-watch.ts';
-import type { CallHead, CancelMode, EndHead, TakenFile } from '../../shared/messages.ts';
-import { codeOfError, lackAtEnd, messageOfError, tailAtEnd } from '../../shared/node-condition.ts';
+import type { CancelMode, EndHead, TakenFile } from '../../shared/messages.ts';
+import { codeOfError, messageOfError, tailAtEnd } from '../../shared/node-condition.ts';
 import { OutputLog } from '../../process/output-log.ts';
+import { CHECKPOINT_VARIABLE } from '../../shared/messages.ts';
+import { lackAtEnd } from '../../workdir/supervisor-directory.ts';
+import type { CallHead } from './messages.ts';
 
 /** What a job asks of the pooled process that runs it. */
 export interface JobHost {
   abort(id: number, code: ErrorCode, message: string): void;
   /** SIGKILL for its whole tree. */
   kill(): void;
+}
+
+/** The queue in which a job waits for a pooled process. */
+export interface JobQueue {
+  call(job: CallJob): void;
+  forget(job: CallJob): void;
 }
 
 /** `code`: why the function is made to end. */
@@ -55,13 +63,13 @@ export class CallJob implements Job {
   readonly head: CallHead;
   /** JSON texts for the host: as they came, but for where its files are. The head may have been without these. */
   headText: string;
-  readonly context: string;
+  context = '{}';
   /** Undefined for a function without files. */
   readonly #files: JobFiles | undefined;
   /** What the function prints, and native code and child processes of it. */
   readonly log: OutputLog;
   readonly waitingSince = performance.now();
-  readonly #onEnd: JobEnd;
+  readonly #queue: JobQueue;
   readonly #tools: JobTools;
   /** What `ensure` of the supervisor's folder gave when the call came. */
   #made = 0;
@@ -70,21 +78,17 @@ export class CallJob implements Job {
   /** Timer of the present state: the next state clears it. */
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(id: number, head: CallHead, headText: string, context: string, tools: JobTools) {
-    const { folder, onEnd, onLive } = tools;
+  constructor(id: number, head: CallHead, headText: string, tools: JobTools, queue: JobQueue) {
+    const { folder, onLive } = tools;
     this.id = id;
     this.headText = headText;
     this.head = head;
     this.exclusive = head.exclusive;
-    this.context = context;
     this.log = new OutputLog(join(folder, `l${id}`), (live) => onLive(id, live));
-    this.#onEnd = onEnd;
+    this.#queue = queue;
     this.#tools = tools;
-    const { inputs, outputs, checkpoint, caches = [] } = this.head;
-    this.#files =
-      inputs.length + outputs.length + caches.length === 0 && checkpoint === undefined
-        ? undefined
-        : new JobFiles(id, this.head, tools);
+    const files = new JobFiles(id, head, tools);
+    this.#files = files.hasHooks ? files : undefined;
   }
 
   get ended(): boolean {
@@ -96,26 +100,28 @@ export class CallJob implements Job {
     return 'startedAt' in this.#state ? this.#state.startedAt : undefined;
   }
 
-  /** Puts its inputs into place and says `ready`, unless it has ended by then. */
-  prepare(ready: () => void): void {
+  /** Runs the `beforeStart` hooks, then queues the job for a pooled process. */
+  start(context: string): void {
+    this.context = context;
     try {
       this.#made = this.#tools.root.ensure();
       this.#files?.make('{}');
     } catch (error) {
       return this.lost(codeOfError(error), messageOfError(error), null);
     }
-    if (this.#files === undefined) return ready();
-    this.#files.place().then(
-      (place) => {
+    const files = this.#files;
+    if (files === undefined) return this.#queue.call(this);
+    files.beforeStart().then(
+      ({ [CHECKPOINT_VARIABLE]: checkpointDir = '', ...inputs }) => {
         if (this.ended) return;
         const { checkpoint: _placed, caches: _unpacked, ...head } = this.head;
         this.headText = JSON.stringify({
           ...head,
           inputs: [],
           outputs: [],
-          place,
+          place: { workDir: files.work, inputs, checkpointDir },
         } satisfies CallHead);
-        ready();
+        this.#queue.call(this);
       },
       (error: unknown) => this.lost(codeOfError(error), messageOfError(error), null),
     );
@@ -194,17 +200,14 @@ export class CallJob implements Job {
     const told = withChange(head, { tail: this.log.tail.text() });
     if (!isSuccess(told)) {
       this.#take();
-      return void files.takeOfFailure().then((taken) => this.#end(told, values, taken));
+      return void files.afterFailure().then((taken) => this.#end(told, values, taken));
     }
-    const changed = files.changed();
-    if (changed !== '')
-      return this.#end(
-        JSON.stringify(this.#headOf('MODULE_INPUT', changedMessage(basename(changed)), null)),
-        '{}',
-      );
-    if (!files.hasOutputs) return this.#end(told, values);
+    const rejected = files.verify();
+    if (rejected !== undefined)
+      return this.#end(JSON.stringify(this.#headOf(rejected.code, rejected.message, null)), '{}');
+    if (!files.hasAfterExit) return this.#end(told, values);
     this.#take();
-    files.take().then(
+    files.afterSuccess().then(
       (taken: readonly TakenFile[]) => this.#end(told, values, taken),
       (error: unknown) => {
         const { code, message } = failureOfTaking(error);
@@ -267,7 +270,8 @@ export class CallJob implements Job {
     this.#become({ name: 'ended' }, 'waiting', 'running', 'stopping', 'taking');
     const memory = memoryOf(this.#memory);
     const told = memory.memory === undefined ? head : withChange(head, memory);
-    endWithLog(this.id, this.log, told, values, this.#onEnd, taken);
+    this.#queue.forget(this);
+    endWithLog(this.id, this.log, told, values, this.#tools.onEnd, taken);
     this.#files?.end();
   }
 

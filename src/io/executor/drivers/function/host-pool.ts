@@ -8,7 +8,7 @@
 import { availableParallelism } from 'node:os';
 import { performance } from 'node:perf_hooks';
 import { BundleFolder } from './bundle-directory.ts';
-import type { CallJob } from './call-job.ts';
+import type { CallJob, JobQueue } from './call-job.ts';
 import type { JobTools } from '../job.ts';
 import { HOST_EXECUTIONS_MAX, HOST_IDLE_MS } from '../../shared/limits.ts';
 import { codeOfError, messageOfError } from '../../shared/node-condition.ts';
@@ -19,7 +19,7 @@ const TURN_MS = 500;
 /** A function that has waited for so long gets a further process, beyond one for each core: those that run are no short ones. */
 const GROW_MS = 50;
 
-export class HostPool {
+export class HostPool implements JobQueue {
   readonly bundles: BundleFolder;
   readonly #tools: JobTools;
   readonly #hosts = new Set<PooledHost>();

@@ -21,10 +21,11 @@ import {
 import { LineReader, lineText } from '../../shared/lines.ts';
 import type { Line } from '../../shared/lines.ts';
 import { ITEM_PATH_VARIABLE } from '../../shared/messages.ts';
-import type { CallHead, EndHead } from '../../shared/messages.ts';
+import type { EndHead } from '../../shared/messages.ts';
 import { progressOf } from '../../workdir/progress-file.ts';
 import { thrownMessage } from '../../shared/thrown.ts';
 import { valuesOfReturn } from '../../shared/values.ts';
+import type { CallHead } from './messages.ts';
 
 /** Output of a function that runs on is handed over so often, so that it outlives a crash. */
 const FLUSH_MS = 50;

@@ -1,12 +1,12 @@
 /** Which bundles the supervisor has: each is sent once, and those that no module asked for lately are dropped when there are too many. */
 import type { FilesRef } from '../../../../core/cell/spec/types.ts';
-import type { FileShelf } from '../../node/files.ts';
 import { BUNDLES_BYTES_MAX, BUNDLES_MAX } from '../../shared/limits.ts';
-import type { BundleHead } from '../../shared/messages.ts';
+import type { RunnerTools } from '../driver.ts';
+import type { BundleHead } from './messages.ts';
 
 export interface SentBundlesInit {
-  readonly send: (kind: 'bundle' | 'drop', head: BundleHead, body?: string) => void;
-  readonly shelf: () => FileShelf;
+  readonly send: (head: BundleHead, body?: string) => void;
+  readonly pathOf: RunnerTools['pathOf'];
   /** Bundles of modules that have not ended: their processes may still have to be started. */
   readonly inUse: () => ReadonlySet<string>;
 }
@@ -33,9 +33,8 @@ export class SentBundles {
       throw new Error(`the run carries no bundle ${name.slice(0, 12)} for ${sourceName}`);
     const bytes = typeof bundle === 'string' ? Buffer.byteLength(bundle) : bundle.size;
     this.#makeRoom(bytes);
-    if (typeof bundle === 'string')
-      this.#init.send('bundle', { hash: name }, JSON.stringify(bundle));
-    else this.#init.send('bundle', { hash: name, file: this.#init.shelf().pathOf(bundle.cid) });
+    if (typeof bundle === 'string') this.#init.send({ hash: name }, JSON.stringify(bundle));
+    else this.#init.send({ hash: name, file: this.#init.pathOf(bundle.cid) });
     this.#bytes.set(name, bytes);
     this.#total += bytes;
   }
@@ -61,7 +60,7 @@ export class SentBundles {
       if (fits()) return;
       if (used.has(name)) continue;
       this.forget(name);
-      this.#init.send('drop', { hash: name });
+      this.#init.send({ hash: name, drop: true });
     }
   }
 }

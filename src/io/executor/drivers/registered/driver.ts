@@ -6,11 +6,9 @@ import { format } from 'node:util';
 import { SkeinError } from '../../../../errors.ts';
 import type { ErrorCode } from '../../../../errors.ts';
 import type { Clock } from '../../../../ports/clock.ts';
-import type { Note } from '../../../../ports/observer.ts';
-import type { Execution, LogPiece, Progress } from '../../../../ports/executor.ts';
+import type { LogPiece, Progress } from '../../../../ports/executor.ts';
 import type { Json } from '../../../../core/cell/spec/types.ts';
 import type { ModuleContext, ModuleFunction } from '../../../../ports/module-function.ts';
-import { plainSuccess } from '../../../../core/cell/state/dependency-results.ts';
 import { stopMessage } from '../job.ts';
 import { progressOf } from '../../workdir/progress-file.ts';
 import { Tail } from '../../shared/tail.ts';
@@ -18,26 +16,26 @@ import { thrownMessage } from '../../shared/thrown.ts';
 import { TimeoutWheel } from './timeout-wheel.ts';
 import { valuesOfReturn } from '../../shared/values.ts';
 import type { Values, ValuesResult } from '../../shared/values.ts';
+import type { ActionOf, Driver, Handle, Runner, RunnerTools, Task } from '../driver.ts';
 
 /** Starting functions pauses after so long, so that messages and timers are not held up. */
 const TURN_MS = 4;
 /** A function that holds the event loop for longer is told of by name: others hear nothing of its node meanwhile. */
 const HELD_MS_MAX = 500;
 
-export interface RegisteredResult {
-  readonly code: ErrorCode | '';
-  readonly message: string;
-  readonly values: Values;
-  readonly tail: string;
-}
+type Action = ActionOf<'registered'>;
 
-type Done = (result: RegisteredResult) => void;
+export const registeredDriver: Driver<Action> = {
+  createRunner: (tools) => new RegisteredRunner(tools),
+};
+
+type Done = Task['end'];
 
 const nothing: Values = {};
 const noValues: ValuesResult = { ok: true, values: nothing };
 
 /** One execution, and at the same time the context that the function is handed. */
-export class RegisteredCall implements ModuleContext {
+class RegisteredCall implements ModuleContext {
   readonly params: Readonly<Record<string, Json>>;
   readonly env: Readonly<Record<string, string>>;
   readonly inputs = {};
@@ -53,7 +51,7 @@ export class RegisteredCall implements ModuleContext {
   readonly idempotencyKey: string;
   readonly item: Json | undefined;
   readonly itemIndex: number | undefined;
-  readonly #execution: Execution;
+  readonly #task: Task;
   readonly #target: ModuleFunction;
   #done: Done | undefined;
   #needs: ModuleContext['needs'] | undefined;
@@ -63,12 +61,8 @@ export class RegisteredCall implements ModuleContext {
   /** How far it is. */
   said: Progress | undefined;
 
-  constructor(
-    execution: Execution,
-    target: ModuleFunction,
-    env: Readonly<Record<string, string>>,
-    done: Done,
-  ) {
+  constructor(task: Task<Action>, target: ModuleFunction, done: Done) {
+    const { execution, action, env } = task;
     this.params = execution.params;
     this.env = env;
     this.attempt = execution.attempt;
@@ -76,18 +70,17 @@ export class RegisteredCall implements ModuleContext {
     this.runId = execution.runId;
     this.runName = execution.runName;
     this.module = execution.spec.name;
-    const { action } = execution.spec;
-    this.functionName = action.type === 'registered' ? action.function : '';
+    this.functionName = action.function;
     this.idempotencyKey = execution.idempotencyKey;
     this.item = execution.item?.value;
     this.itemIndex = execution.item?.index;
-    this.#execution = execution;
+    this.#task = task;
     this.#target = target;
     this.#done = done;
   }
 
   get needs(): ModuleContext['needs'] {
-    this.#needs ??= needsOf(this.#execution);
+    this.#needs ??= this.#task.needs();
     return this.#needs;
   }
 
@@ -137,7 +130,7 @@ export class RegisteredCall implements ModuleContext {
 
   stop(code: ErrorCode): void {
     if (this.#done === undefined) return;
-    const message = stopMessage(code, this.#execution.spec.timeoutMs);
+    const message = stopMessage(code, this.#task.execution.spec.timeoutMs);
     this.#reason = new SkeinError(code, message);
     const controller = this.#controller;
     this.#end(code, message);
@@ -158,29 +151,46 @@ export class RegisteredCall implements ModuleContext {
 }
 
 /** Starts calls in order, a few milliseconds of them per turn of the event loop. */
-export class RegisteredRunner {
+class RegisteredRunner implements Runner<Action> {
+  readonly #functions: ReadonlyMap<string, ModuleFunction>;
   readonly #clock: Clock;
-  readonly #notify: (note: Note) => void;
+  readonly #notify: RunnerTools['notify'];
   readonly #timeouts: TimeoutWheel<RegisteredCall>;
   #queue: RegisteredCall[] = [];
   #at = 0;
   #scheduled = false;
 
-  /** @param notify told of functions that hold the event loop. */
-  constructor(clock: Clock, notify: (note: Note) => void = () => undefined) {
+  constructor({ clock, notify, registered }: RunnerTools) {
+    this.#functions = new Map(Object.entries(registered));
     this.#clock = clock;
     this.#notify = notify;
     this.#timeouts = new TimeoutWheel(clock, (call) => call.stop('MODULE_TIMEOUT'));
   }
 
-  start(call: RegisteredCall, timeoutMs: number): void {
+  start(task: Task<Action>): Handle {
+    const call = new RegisteredCall(task, this.#find(task.action.function), (result) => {
+      this.#timeouts.remove(call);
+      task.end(result);
+    });
     this.#queue.push(call);
+    const { timeoutMs } = task.execution.spec;
     if (timeoutMs > 0) this.#timeouts.add(call, timeoutMs);
     this.#schedule();
+    return {
+      cancel: (_mode, code) => call.stop(code),
+      progress: () => call.said,
+      readLog: (offset, _length, done) =>
+        this.#clock.defer(() => done(call.printed(offset) ?? { offset, bytes: new Uint8Array(0) })),
+    };
   }
 
-  ended(call: RegisteredCall): void {
-    this.#timeouts.remove(call);
+  #find(name: string): ModuleFunction {
+    const target = this.#functions.get(name);
+    if (target !== undefined) return target;
+    const known = [...this.#functions.keys()].sort();
+    throw new Error(
+      `this node has no registered function "${name}"; ${known.length === 0 ? 'none is registered' : `registered are ${known.join(', ')}`}`,
+    );
   }
 
   stop(): void {
@@ -219,16 +229,6 @@ export class RegisteredRunner {
       this.#at = 0;
     }
   }
-}
-
-export function needsOf({
-  needs,
-  needEnds,
-}: Pick<Execution, 'needs' | 'needEnds'>): ModuleContext['needs'] {
-  const shaped: Record<string, ModuleContext['needs'][string]> = {};
-  for (const name of Object.keys(needs))
-    shaped[name] = { outputs: needs[name] ?? {}, ...(needEnds?.[name] ?? plainSuccess) };
-  return shaped;
 }
 
 /** Reading what was returned runs the user's getters, which may throw. */

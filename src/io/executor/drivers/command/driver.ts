@@ -1,0 +1,66 @@
+/** The driver of `run:` modules. Each command is a shell process under the supervisor. */
+import { withServiceScript } from '../../../../core/lib/service-script.ts';
+import type { Execution } from '../../../../ports/executor.ts';
+import type { JobHead } from '../../shared/messages.ts';
+import type { ActionOf, Driver } from '../driver.ts';
+import { CommandJob, type RunHead } from './command-job.ts';
+import type { CommandTools } from './command-process.ts';
+import { DaemonSweeper } from './daemon-sweeper.ts';
+import { Launchers } from './launchers.ts';
+import { findPerl, findShell } from './shell.ts';
+
+export const commandDriver: Driver<ActionOf<'run'>> = {
+  createRunner: ({ nodeName }) => ({
+    start({ execution, action, env, startJob }) {
+      const head: Omit<RunHead, keyof JobHead> = {
+        command: withServiceScript(action.command),
+        env: commandEnvironment(execution, env, nodeName),
+      };
+      return startJob({ head, body: JSON.stringify(execution.params) });
+    },
+  }),
+
+  createJobFactory(shared) {
+    const { init, signals } = shared;
+    const path = init.env['PATH'] ?? '';
+    const launchers = new Launchers({
+      perl: findPerl(path),
+      countMax: init.launchersMax,
+      mark: `${init.scope}/${init.boot}-launcher`,
+      signals,
+      // A launcher stands in for the supervisor as a command's parent, so killing one has the same effect.
+      onLost: () => shared.onFatal('the process that had started a command was killed'),
+    });
+    const sweeper = new DaemonSweeper(shared, launchers);
+    const tools: CommandTools = {
+      ...shared,
+      shell: findShell(path),
+      launchers,
+      onEnd: (...end) => {
+        shared.onEnd(...end);
+        sweeper.schedule();
+      },
+    };
+    return { create: (id, head) => new CommandJob(id, head as RunHead, tools) };
+  },
+};
+
+/** Adds the SKEIN_* variables to `pipelineEnv`. They come last, so that a module cannot override its identity. */
+function commandEnvironment(
+  execution: Execution,
+  pipelineEnv: Readonly<Record<string, string>>,
+  nodeName: string,
+): Record<string, string> {
+  const { memory = 0 } = execution;
+  return {
+    ...pipelineEnv,
+    SKEIN_RUN_ID: execution.runId,
+    SKEIN_MODULE: execution.spec.name,
+    SKEIN_ATTEMPT: String(execution.attempt),
+    SKEIN_FENCE: String(execution.fence),
+    SKEIN_NODE: nodeName,
+    ...(memory === 0 ? {} : { SKEIN_MEMORY: String(memory) }),
+    SKEIN_IDEMPOTENCY_KEY: execution.idempotencyKey,
+    ...(execution.item === undefined ? {} : { SKEIN_ITEM_INDEX: String(execution.item.index) }),
+  };
+}

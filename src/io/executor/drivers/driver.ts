@@ -1,0 +1,97 @@
+/**
+ * The interface of a driver, which runs one kind of action. Every driver has a `Runner` in the node.
+ * A driver whose executions can be killed also has a `JobFactory` in the supervisor, where timeouts
+ * and the fence deadline are enforced even while the node hangs. See ../DESIGN.md.
+ */
+import type { ModuleAction, Outcome } from '../../../core/cell/spec/types.ts';
+import type { Cid } from '../../../core/lib/ids.ts';
+import type { ErrorCode } from '../../../errors.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Execution, LogPiece, Progress } from '../../../ports/executor.ts';
+import type { ModuleContext, ModuleFunction } from '../../../ports/module-function.ts';
+import type { Note } from '../../../ports/observer.ts';
+import type { CancelMode } from '../shared/messages.ts';
+import type { Values } from '../shared/values.ts';
+import type { JobFactory, JobTools } from './job.ts';
+
+export type ActionOf<Type> = Extract<ModuleAction, { readonly type: Type }>;
+
+export interface Driver<Action extends ModuleAction = ModuleAction> {
+  /** Is called once per executor, in the node. */
+  createRunner(tools: RunnerTools): Runner<Action>;
+  /** Is called once per supervisor, in the supervisor. */
+  createJobFactory?(tools: JobTools): JobFactory;
+  /**
+   * Ends whatever the driver started under a mark that begins with `markPrefix`. Processes that
+   * carry the mark in their environment are killed anyway, so this is only for other resources, such
+   * as containers. It runs in the node at startup and after the supervisor has died, and in the
+   * supervisor when it exits.
+   * @returns Whether nothing is left running.
+   */
+  sweep?(markPrefix: string): Promise<boolean>;
+}
+
+/** The services that the node offers to a runner. */
+export interface RunnerTools {
+  readonly nodeName: string;
+  readonly clock: Clock;
+  readonly notify: (note: Note) => void;
+  /** The functions that the embedding program registered, by name. */
+  readonly registered: Readonly<Record<string, ModuleFunction>>;
+  /** Returns the absolute path of a local blob. Throws if the node has no blob store. */
+  readonly pathOf: (cid: Cid) => string;
+  /** Sends a message to `JobFactory.receive` of the same driver. @param body JSON text. */
+  readonly send: (message: object, body?: string) => void;
+}
+
+/** The part of a driver that runs in the node. */
+export interface Runner<Action extends ModuleAction = ModuleAction> {
+  /** Starts an execution, or throws if it cannot. The execution must not end during this call. */
+  start(task: Task<Action>): Handle;
+  /** Is called when a new supervisor has started, which has none of the earlier `send` messages. */
+  supervisorStarted?(): void;
+  /** Releases timers and other resources when the executor stops. */
+  stop?(): void;
+}
+
+/** One execution for a runner to start. The runner either calls `startJob`, or calls `end` later. */
+export interface Task<Action extends ModuleAction = ModuleAction> {
+  readonly execution: Execution;
+  readonly action: Action;
+  /** The `env` of the pipeline and the module, with expressions evaluated. */
+  readonly env: Readonly<Record<string, string>>;
+  /** Returns the results of the module's dependencies, as functions receive them. */
+  readonly needs: () => ModuleContext['needs'];
+  /** Runs the execution as a job of the driver's `JobFactory`, which then reports the result. */
+  readonly startJob: (request: JobRequest) => Handle;
+  /** Reports the result of an execution that ran in the node. Call it exactly once. */
+  readonly end: (result: TaskResult) => void;
+}
+
+export interface JobRequest {
+  /** The driver's own fields. The executor adds those of `JobHead`. */
+  readonly head: object;
+  /** JSON text that is passed to `Job.start` without being parsed. */
+  readonly body: string;
+  /** Is called when the job reports that its code is missing in the supervisor. */
+  readonly onAbsent?: () => void;
+  /** Is called when the execution has ended, before the outcome is reported. */
+  readonly onEnd?: (outcome: Outcome) => void;
+}
+
+export interface TaskResult {
+  /** The error code, or '' on success. */
+  readonly code: ErrorCode | '';
+  readonly message: string;
+  readonly values: Values;
+  /** The end of the execution's log. */
+  readonly tail: string;
+}
+
+/** Controls and observes an execution that has started. The methods match those of `Executor`. */
+export interface Handle {
+  cancel(mode: CancelMode, code: ErrorCode): void;
+  progress(): Progress | undefined;
+  /** Must not call `done` synchronously. */
+  readLog(offset: number, length: number, done: (piece: LogPiece) => void): void;
+}

@@ -1,0 +1,29 @@
+import type { ModuleAction } from '../../../core/cell/spec/types.ts';
+import { commandDriver } from './command/driver.ts';
+import type { ActionOf, Driver } from './driver.ts';
+import { functionDriver } from './function/driver.ts';
+import { registeredDriver } from './registered/driver.ts';
+
+/** The driver for each kind of action. The compiler rejects a kind that has none. */
+export const drivers: { readonly [Type in ModuleAction['type']]: Driver<ActionOf<Type>> } = {
+  run: commandDriver,
+  bundle: functionDriver,
+  registered: registeredDriver,
+};
+
+/** Calls `create` for every driver and returns the results by kind of action. */
+export function forEachDriver<T>(
+  create: (driver: Driver, type: ModuleAction['type']) => T,
+): Readonly<Record<ModuleAction['type'], T>> {
+  const types = Object.keys(drivers) as ModuleAction['type'][];
+  const entries = types.map((type) => [type, create(drivers[type], type)]);
+  return Object.fromEntries(entries) as Record<ModuleAction['type'], T>;
+}
+
+/** Runs every driver's `sweep`, and returns whether all of them succeeded. Never rejects. */
+export async function sweepDrivers(markPrefix: string): Promise<boolean> {
+  const results = await Promise.allSettled(
+    Object.values(drivers).map(async (driver) => (await driver.sweep?.(markPrefix)) ?? true),
+  );
+  return results.every((result) => result.status === 'fulfilled' && result.value);
+}

@@ -1,0 +1,47 @@
+/**
+ * The interface of a hook: one concern, such as inputs or caches, that is handled in the supervisor
+ * before an execution starts or after it exits. The same hooks serve every driver that has files.
+ */
+import type { ErrorCode } from '../../../errors.ts';
+import type { CachedHead, CheckpointTaken, JobHead, TakenFile } from '../shared/messages.ts';
+import type { WorkFolder } from '../workdir/working-directory.ts';
+
+/** Environment variables that a hook adds to an execution. */
+export type Variables = Readonly<Record<string, string>>;
+
+/** A hook's state for one execution. A hook defines only the steps that it needs. */
+export interface Hook {
+  /**
+   * Prepares the execution's directory. If it throws, the execution fails without starting.
+   * @param over Is aborted if the execution ends first.
+   */
+  beforeStart?(folder: WorkFolder, over: AbortSignal): Promise<Variables | undefined>;
+  /** Returns an error if an execution that exited successfully must fail. Runs before `afterExit`. */
+  verify?(): { readonly code: ErrorCode; readonly message: string } | undefined;
+  /**
+   * Runs after the module has succeeded or failed, but not if it was cancelled, fenced or requeued.
+   * If it throws, a successful execution fails; a failed one keeps its own error.
+   * @returns The files to store as the module's outputs.
+   */
+  afterExit?(folder: WorkFolder, succeeded: boolean): Promise<readonly TakenFile[] | undefined>;
+  /** Abandons the optional work of `afterExit`, because the execution has been cancelled. */
+  hurry?(): void;
+  /** Releases timers and other resources. Runs however the execution ends, even during `beforeStart`. */
+  close?(): void;
+}
+
+/** The services that the supervisor offers to hooks. */
+export interface HookTools {
+  /** The supervisor's directory, in which hooks stage files for the node. */
+  readonly folder: string;
+  /** Reports to the node that a cache was packed, or that packing or unpacking failed. */
+  readonly onCached: (id: number, cached: CachedHead) => void;
+  /** Reports to the node that a checkpoint was copied, or that copying failed. */
+  readonly onCheckpoint: (id: number, taken: CheckpointTaken) => void;
+}
+
+/**
+ * Creates a hook for one execution, or returns undefined if the execution does not need it. It is
+ * called for every execution, so it must be cheap and must not touch the disk.
+ */
+export type HookFactory = (head: JobHead, id: number, tools: HookTools) => Hook | undefined;

@@ -1,0 +1,20 @@
+import { cachesHook } from './caches.ts';
+import { checkpointHook } from './checkpoint.ts';
+import type { HookFactory } from './hook.ts';
+import { inputsHook } from './inputs.ts';
+import { outputsHook } from './outputs.ts';
+import { sourceHook } from './source.ts';
+
+/**
+ * All hooks, in the order in which each of their steps runs.
+ *
+ * A hook that writes to the working directory belongs after `cachesHook`, which resets that
+ * directory if an archive is damaged. `outputsHook` is last because it moves files away.
+ */
+export const hookFactories: readonly HookFactory[] = [
+  inputsHook,
+  sourceHook,
+  cachesHook,
+  checkpointHook,
+  outputsHook,
+];

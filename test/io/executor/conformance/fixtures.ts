@@ -1,0 +1,112 @@
+/** The actions with which the conformance suite exercises each driver. A new kind of action needs an entry here. */
+import { appendFileSync, writeFileSync } from 'node:fs';
+import type { ProcessExecutor } from '../../../../src/io/executor/node/executor.ts';
+import type { Execution } from '../../../../src/ports/executor.ts';
+import type { ModuleFunction } from '../../../../src/ports/module-function.ts';
+import type { ModuleAction } from '../../../../src/records/module.ts';
+import {
+  bundled,
+  command,
+  hasLaunchers,
+  registered,
+  withLaunchers,
+  type ExecutionOptions,
+} from '../harness.ts';
+
+/**
+ * - `succeeds` exits at once.
+ * - `cooperative` appends a line to the file $PIDS when it is ready, and waits. When it is asked to
+ *   stop, it writes `stopNotice` to the file $STOPPED, prints "stopping" and exits successfully.
+ * - `stubborn` appends the ID of each of its processes to $PIDS, and ignores requests to stop.
+ */
+export type Behaviour = 'succeeds' | 'cooperative' | 'stubborn';
+
+export interface Fixture {
+  readonly name: string;
+  readonly skip?: string | false;
+  /** The number of lines that `stubborn` writes to $PIDS. */
+  readonly processes: number;
+  execution(behaviour: Behaviour, options?: ExecutionOptions): Execution;
+  /** Returns the text that `cooperative` writes when it is stopped with this error code. */
+  stopNotice(code: string): string;
+  /** Runs before the first execution. */
+  prepare?(executor: ProcessExecutor): Promise<unknown>;
+}
+
+const scripts: Readonly<Record<Behaviour, string>> = {
+  succeeds: 'true',
+  cooperative: `trap 'printf SIGTERM > $STOPPED; echo stopping; exit 0' TERM
+    sh -c 'echo $$ >> $PIDS; exec sleep 1000' & wait`,
+  stubborn: `trap "" TERM HUP; echo $$ >> $PIDS
+    sleep 1000 & echo $! >> $PIDS
+    setsid sh -c 'echo $$ >> $PIDS; sleep 1000 & echo $! >> $PIDS; wait' &
+    setsid env -i PIDS=$PIDS sh -c 'echo $$ >> $PIDS; exec sleep 1000' &
+    wait`,
+};
+
+const bundle = `
+  import { spawn } from 'node:child_process';
+  import { appendFileSync, writeFileSync } from 'node:fs';
+  export const succeeds = () => {};
+  export const cooperative = ({ env, signal }) => new Promise((resolve) => {
+    signal.addEventListener('abort', () => {
+      writeFileSync(env.STOPPED, signal.reason.code);
+      console.log('stopping');
+      resolve({ late: true });
+    });
+    appendFileSync(env.PIDS, process.pid + '\\n');
+  });
+  export const stubborn = ({ env }) => {
+    const child = spawn('sleep', ['1000'], { detached: true });
+    appendFileSync(env.PIDS, process.pid + '\\n' + child.pid + '\\n');
+    while (true) {}
+  };`;
+
+/** Every executor in the suite registers these functions. */
+export const functions: Readonly<Record<Behaviour, ModuleFunction>> = {
+  succeeds: () => {},
+  cooperative: ({ env, signal }) =>
+    new Promise((resolve) => {
+      signal.addEventListener('abort', () => {
+        writeFileSync(env['STOPPED']!, (signal.reason as { code: string }).code);
+        resolve({ late: true });
+      });
+      appendFileSync(env['PIDS']!, `${process.pid}\n`);
+    }),
+  stubborn: ({ env }) => new Promise(() => appendFileSync(env['PIDS']!, `${process.pid}\n`)),
+};
+
+const shell: Fixture = {
+  name: 'command',
+  processes: 5,
+  execution: (behaviour, options) => command(scripts[behaviour], options),
+  stopNotice: () => 'SIGTERM',
+};
+
+export const fixtures: Readonly<Record<ModuleAction['type'], readonly Fixture[]>> = {
+  run: [
+    shell,
+    {
+      ...shell,
+      name: 'command started by a launcher',
+      skip: hasLaunchers ? false : 'needs launchers',
+      prepare: (executor) => withLaunchers(executor, 2),
+    },
+  ],
+  bundle: [
+    {
+      name: 'bundled function',
+      processes: 2,
+      execution: (behaviour, options) => bundled(bundle, behaviour, options),
+      stopNotice: (code) => code,
+    },
+  ],
+  registered: [
+    {
+      name: 'registered function',
+      processes: 1,
+      execution: registered,
+      stopNotice: (code) => code,
+    },
+  ],
+};
