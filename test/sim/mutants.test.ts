@@ -1,15 +1,16 @@
 /**
- * The test that the tests work, in short: each rule that is switched off is noticed with the seed that is known to find it
- * (or one of the next, since a change of the code makes other seeds find it; `npm run sim:mutants` looks for them), and the
- * same story with the rule in force ends well.
+ * Tests the checkers: every mutant (a protocol rule that is switched off) must be caught in its drill, and the same drill
+ * must pass with the rule switched on. The recorded seed is tried first. A code change can make another seed find the mutant,
+ * so further seeds follow; `npm run sim:mutants` reports the new ones.
  */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import test from 'node:test';
 import { drills, hunt, playControl } from '../../sim/mutants/hunt.ts';
-import { hunts, secondLines } from '../../sim/mutants/hunts.ts';
+import { hunts, secondLines, type Hunt } from '../../sim/mutants/hunts.ts';
 import { mutants } from '../../sim/mutants/list.ts';
 import { mutantTable, withTable } from '../../sim/mutants/table.ts';
+import { scenarios } from '../../sim/scenarios/list.ts';
 
 const SEEDS = 25;
 
@@ -24,11 +25,24 @@ test('every mutant has one story, or a reason why nobody can notice it', () => {
   );
 });
 
+/** Returns whether scenarios.test.ts already plays this drill with this mutant, and accepts no other invariants. */
+function isScenarioProof({ mutant, partner, invariants, drill }: Hunt): boolean {
+  const proof = scenarios.find((scenario) => scenario === drills[drill])?.proof;
+  return (
+    proof !== undefined &&
+    'mutants' in proof &&
+    partner === undefined &&
+    proof.mutants.join() === mutant &&
+    proof.invariants.every((invariant) => invariants.includes(invariant))
+  );
+}
+
+/** The drills that have already passed without a mutant, with their partner and seed. */
 const controlled = new Set<string>();
 
-for (const row of hunts) {
+for (const row of hunts.filter((one) => !isScenarioProof(one))) {
   const { mutant, invariants, seed, partner, drill } = row;
-  test(`${mutant}: ${invariants.join(' or ')} in ${drill}`, (t) => {
+  test(`${mutant}: ${invariants.join(' or ')} in ${drill} [full]`, (t) => {
     const seeds = [
       seed,
       ...Array.from({ length: SEEDS }, (_, at) => String(at + 1)).filter((other) => other !== seed),

@@ -1,6 +1,6 @@
 /**
- * Every scenario ends well, and each can fail: with the rule switched off that it is about, a checker speaks or the story
- * demands in vain.
+ * Every scenario must pass, and must be able to fail: with the rule that it tests switched off, a checker or one of the
+ * scenario's own expectations has to report a violation.
  */
 import assert from 'node:assert/strict';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
@@ -15,7 +15,7 @@ import { playScenario } from '../../sim/scenarios/play.ts';
 import { scenarioTable, withScenarioTable } from '../../sim/scenarios/table.ts';
 
 const SEEDS = ['1'];
-/** Tried one after the other until a rule that is switched off shows. */
+/** These seeds are tried in order until one of them exposes the mutants. */
 const MUTANT_SEEDS = Array.from({ length: 30 }, (_, at) => String(at + 1));
 const FOLDER = new URL('../../sim/scenarios/', import.meta.url);
 
@@ -32,7 +32,7 @@ for (const scenario of scenarios) {
     });
   }
   if ('argument' in proof) continue;
-  test(`${number}: ${name} fails without ${proof.mutants.join(' and ')}`, () => {
+  test(`${number}: ${name} fails without ${proof.mutants.join(' and ')} [full]`, () => {
     for (const seed of MUTANT_SEEDS) {
       const { violation } = playScenario(scenario, { seed, mutants: new Set(proof.mutants) });
       if (violation === undefined) continue;
@@ -40,6 +40,9 @@ for (const scenario of scenarios) {
         proof.invariants.includes(violation.invariant),
         `${violation.invariant}: ${violation.message}`,
       );
+      if (SEEDS.includes(seed)) return;
+      const control = playScenario(scenario, { seed, mutants: new Set() });
+      assert.equal(control.violation, undefined, `seed ${seed} also fails without the mutants`);
       return;
     }
     assert.fail(`it ends well with ${MUTANT_SEEDS.length} seeds`);
