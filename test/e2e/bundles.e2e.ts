@@ -10,7 +10,7 @@ import { scenario } from './support/scenario.ts';
 const ROWS = 120_000;
 const MODULES = 6;
 
-scenario('bundles', { size: 2, slots: 1 }, async (cluster, step) => {
+scenario('bundles', { size: 2, slots: 1, shared: true }, async (cluster, step) => {
   const [first, second] = cluster.alive;
   const file = join(cluster.root, 'pipeline.yaml');
   writeFileSync(

@@ -8,7 +8,9 @@ import { pathToFileURL } from 'node:url';
 import { assertAccessible, noBrowser, openAddress, openPage } from './support/browser.ts';
 import { scenario } from './support/scenario.ts';
 
-scenario('the simulator as a file', { size: 1, skip: noBrowser }, async (cluster, step) => {
+const oneNode = { size: 1, shared: true, skip: noBrowser };
+
+scenario('the simulator as a file', oneNode, async (cluster, step) => {
   const folder = mkdtempSync(path.join(tmpdir(), 'skein-live-'));
   const addressOf = (name: string): string => pathToFileURL(path.join(folder, name)).href;
   try {

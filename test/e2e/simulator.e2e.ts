@@ -4,7 +4,9 @@ import type { Page } from 'playwright-core';
 import { assertAccessible, assertFits, noBrowser, openPage } from './support/browser.ts';
 import { scenario } from './support/scenario.ts';
 
-scenario('the simulator', { size: 1, skip: noBrowser }, async (cluster, step) => {
+const oneNode = { size: 1, shared: true, skip: noBrowser };
+
+scenario('the simulator', oneNode, async (cluster, step) => {
   const node = cluster.node('n0');
 
   await step('a click kills the leader, and the page says what comes of it', async () => {
@@ -70,7 +72,7 @@ scenario('the simulator', { size: 1, skip: noBrowser }, async (cluster, step) =>
   });
 });
 
-scenario('the simulator and real machines', { size: 1, skip: noBrowser }, async (cluster, step) => {
+scenario('the simulator and real machines', oneNode, async (cluster, step) => {
   const node = cluster.node('n0');
 
   await step('the machine that is asked about dies with what it runs now', async () => {

@@ -78,7 +78,7 @@ const expected = {
   function: ['succeeded', 7],
 } as const;
 
-scenario('source', { size: 2, slots: 1 }, async (cluster, step) => {
+scenario('source', { size: 2, slots: 1, shared: true }, async (cluster, step) => {
   const folder = project(cluster);
   await step('all nodes have them as they are, and nobody sees what a module changes', async () => {
     const first = await run(cluster, cluster.alive[0]!, folder);

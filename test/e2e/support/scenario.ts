@@ -1,18 +1,52 @@
-/** A test with a cluster of its own: started before, ended after, its story told when something fails. */
-import test, { type TestContext } from 'node:test';
+/** Declares a test that runs against a cluster of real nodes. The nodes' logs are printed if it fails. */
+import test, { after, type TestContext } from 'node:test';
 import { TEST_MS_MAX } from '../../support/time-limits.ts';
 import { Cluster, type ClusterOptions } from './cluster.ts';
 import { skip } from './processes.ts';
 
 export interface ScenarioOptions extends ClusterOptions {
-  /** Nodes that run from the start. @default 0 */
+  /** The number of nodes to start before the test. @default 0 */
   readonly size?: number;
-  /** Why it cannot run here. */
+  /** The reason why the test cannot run on this machine. */
   readonly skip?: string | undefined;
+  /**
+   * Whether to reuse the cluster of the previous shared scenario in this process, if it has the same options. A shared
+   * scenario must tolerate earlier runs, and must not stop, add or reconfigure nodes.
+   */
+  readonly shared?: boolean;
 }
 
-/** A part with a name of its own. What comes after a part that failed does not run: the cluster is in no known state. */
+/** Runs a named part of a scenario. After a failure the cluster's state is unknown, so the remaining parts do not run. */
 export type Step = (name: string, body: () => Promise<void>) => Promise<void>;
+
+/** The cluster that the last shared scenario left running. */
+let idle: { readonly key: string; readonly cluster: Cluster } | undefined;
+
+after(() => idle?.cluster.end());
+
+/** Returns the idle cluster if it has this key. Otherwise stops it, so that it does not compete for the CPU. */
+async function takeIdle(key: string): Promise<Cluster | undefined> {
+  const previous = idle;
+  idle = undefined;
+  if (previous?.key === key) return previous.cluster;
+  await previous?.cluster.end();
+  return undefined;
+}
+
+function stepsOf(t: TestContext): Step {
+  return async (name, body) => {
+    let failure: unknown;
+    await t.test(name, async () => {
+      try {
+        await body();
+      } catch (error) {
+        failure = error;
+        throw error;
+      }
+    });
+    if (failure !== undefined) throw new Error(`Step "${name}" failed; later steps did not run`);
+  };
+}
 
 export function scenario(
   name: string,
@@ -20,27 +54,19 @@ export function scenario(
   body: (cluster: Cluster, step: Step, t: TestContext) => Promise<void>,
 ): void {
   test(name, { skip: options.skip ?? skip, timeout: TEST_MS_MAX }, async (t) => {
-    const cluster = new Cluster(options);
-    const step: Step = async (part, run) => {
-      let failure: unknown;
-      await t.test(part, async () => {
-        try {
-          await run();
-        } catch (error) {
-          failure = error;
-          throw error;
-        }
-      });
-      if (failure !== undefined) throw new Error(`not tried further: "${part}" failed`);
-    };
+    const { size, slots, profile, program, shared } = options;
+    const key = JSON.stringify([size, slots, profile, program, shared]);
+    const reused = await takeIdle(key);
+    const cluster = reused ?? new Cluster(options);
     try {
-      if (options.size !== undefined) await cluster.start(options.size);
-      await body(cluster, step, t);
+      if (reused === undefined && size !== undefined) await cluster.start(size);
+      await body(cluster, stepsOf(t), t);
+      if (shared === true) idle = { key, cluster };
     } catch (error) {
       process.stderr.write(`${name}:\n${cluster.story()}\n`);
       throw error;
     } finally {
-      await cluster.end();
+      if (idle?.cluster !== cluster) await cluster.end();
     }
   });
 }
