@@ -12,8 +12,8 @@ import { scenario } from './support/scenario.ts';
 import { script, type TestNode } from './support/test-node.ts';
 import { until } from './support/until.ts';
 
-const { program, skip } = released('64ead81');
-const old = { size: 3, program, skip };
+const oldest = { commit: '64ead81', size: 3, ...released('64ead81') };
+const latest = { commit: '97e97275', size: 3, ...released('97e97275') };
 
 /** The leader first, then the others. */
 async function inTurn(cluster: Cluster): Promise<readonly TestNode[]> {
@@ -42,36 +42,42 @@ function again(executions: readonly Execution[]): Execution[] {
   return [...byModule.values()].flatMap((all) => all.slice(1));
 }
 
-scenario('three nodes of 64ead81, by SIGTERM', old, async (cluster, step) => {
-  await step('with long modules and clients: all is executed once', async () => {
-    await withClients(cluster, async () => {
-      const long = Array.from({ length: 6 }, (_, i) => [`long${i}`, { run: working(3) }] as const);
-      const modules = Object.fromEntries(long);
-      const [first, ...others] = await inTurn(cluster);
-      const runId = await cluster.submit(first!, { ledger: cluster.ledger, modules });
-      const upgraded = await replace(cluster, first!, script);
-      // While one node is old, any of them can go back.
-      const back = await replace(cluster, upgraded, program);
-      for (const node of [...others, back]) await replace(cluster, node, script);
-      await cluster.final(runId);
+for (const release of [oldest, latest]) {
+  const { commit, program } = release;
+  scenario(`three nodes of ${commit}, by SIGTERM`, release, async (cluster, step) => {
+    await step('with long modules and clients: all is executed once', async () => {
+      await withClients(cluster, async () => {
+        const long = Array.from(
+          { length: 6 },
+          (_, i) => [`long${i}`, { run: working(3) }] as const,
+        );
+        const modules = Object.fromEntries(long);
+        const [first, ...others] = await inTurn(cluster);
+        const runId = await cluster.submit(first!, { ledger: cluster.ledger, modules });
+        const upgraded = await replace(cluster, first!, script);
+        // While one node is old, any of them can go back.
+        const back = await replace(cluster, upgraded, program);
+        for (const node of [...others, back]) await replace(cluster, node, script);
+        await cluster.final(runId);
+      });
+      await cluster.check();
+      assert.deepEqual(again(readLedger(cluster.ledger)), []);
     });
-    await cluster.check();
-    assert.deepEqual(again(readLedger(cluster.ledger)), []);
-  });
 
-  await step('then the log may hold what is new, and an old node only works', async () => {
-    await raised(cluster);
-    const late = await cluster.launch('n3', { program });
-    await until('it works', async () => (await late.status()).node.phase === 'worker');
-    const held = await HeldRun.begin(cluster, late);
-    await held.end(late);
-    assert.equal((await late.status()).node.phase, 'worker');
-    assert.ok(cluster.others(late).some((node) => node.event('node-too-old') !== undefined));
-    await cluster.check();
+    await step('then the log may hold what is new, and an old node only works', async () => {
+      await raised(cluster);
+      const late = await cluster.launch('n3', { program });
+      await until('it works', async () => (await late.status()).node.phase === 'worker');
+      const held = await HeldRun.begin(cluster, late);
+      await held.end(late);
+      assert.equal((await late.status()).node.phase, 'worker');
+      assert.ok(cluster.others(late).some((node) => node.event('node-too-old') !== undefined));
+      await cluster.check();
+    });
   });
-});
+}
 
-scenario('three nodes of 64ead81, by SIGKILL', old, async (cluster, step) => {
+scenario('three nodes of 64ead81, by SIGKILL', oldest, async (cluster, step) => {
   await step('only what was killed is executed again', async () => {
     const killed = new Set<string>();
     for (const { name } of await inTurn(cluster)) {
@@ -91,9 +97,7 @@ scenario('three nodes of 64ead81, by SIGKILL', old, async (cluster, step) => {
   });
 });
 
-const last = { size: 3, ...released('97e97275') };
-
-scenario('three nodes of 97e97275, with a run in progress', last, async (cluster, step) => {
+scenario('three nodes of 97e97275, with a run in progress', latest, async (cluster, step) => {
   const keys = join(dirname(cluster.ledger), 'keys');
   const keysSeen = (): string[] => readFileSync(keys, 'utf8').trim().split('\n');
   writeFileSync(keys, '');

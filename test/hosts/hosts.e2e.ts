@@ -1,4 +1,4 @@
-/** Nodes on hosts of their own, as built; the cases that are too long for here run by `npm run sim:hosts`. */
+/** Runs the built program on separate hosts (network namespaces). Cases marked `long` only run in `npm run sim:hosts`. */
 import test from 'node:test';
 import { lanProblem } from '../../sim/hosts/lan.ts';
 import { TEST_MS_MAX } from '../support/time-limits.ts';

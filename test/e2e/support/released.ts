@@ -1,4 +1,4 @@
-/** Released versions of Skein, built from the history of this clone with the packages that are installed here. */
+/** Builds released versions of Skein from this clone's history, using the packages that are installed here. */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,13 +8,17 @@ import { fileURLToPath } from 'node:url';
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 
 export interface Released {
-  /** Its `dist/node.js`; '' when it cannot be had. */
+  /** The path of the release's `dist/node.js`. Empty if the release is unavailable. */
   readonly program: string;
-  /** Why not. */
+  /** The reason why the release is unavailable. */
   readonly skip?: string;
 }
 
-/** Lies in a temporary folder that goes with this process. */
+/**
+ * Builds a release in a temporary directory, which is removed when this process exits.
+ *
+ * @throws Error if the commit is missing and `TEST_REQUIRE_RELEASES` is set, as it is in CI.
+ */
 export function released(commit: string): Released {
   const git = (...args: readonly string[]): Buffer =>
     execFileSync('git', args, {
@@ -25,7 +29,9 @@ export function released(commit: string): Released {
   try {
     git('cat-file', '-e', `${commit}^{commit}`);
   } catch {
-    return { program: '', skip: `commit ${commit} is not in this clone` };
+    const skip = `the upgrade from ${commit} is NOT TESTED: this clone lacks the commit (try git fetch --unshallow)`;
+    if (process.env['TEST_REQUIRE_RELEASES'] !== undefined) throw new Error(skip);
+    return { program: '', skip };
   }
   const folder = mkdtempSync(join(tmpdir(), `skein-${commit}-`));
   process.on('exit', () => rmSync(folder, { recursive: true, force: true }));
@@ -34,7 +40,7 @@ export function released(commit: string): Released {
   const { scripts } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as {
     readonly scripts: { readonly build: string };
   };
-  // The last command makes the programs; those before it are for the types, which nobody needs here.
+  // The last command builds the programs. Earlier commands only emit type declarations.
   const command = scripts.build.split('&&').at(-1)!;
   const PATH = [join(root, 'node_modules/.bin'), process.env['PATH']].join(delimiter);
   execFileSync(command, { cwd: folder, shell: true, env: { ...process.env, PATH } });

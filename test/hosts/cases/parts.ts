@@ -13,7 +13,6 @@ const ONE_CLUSTER_MS = 30_000;
 
 const eitherOfTwo: HostCase = {
   name: 'either-of-two',
-  long: true,
   hosts: 2,
   what: 'two hosts, each killed in turn in the middle of a run: the other one executes within 20 s, and takes it back',
   async body({ cluster }) {
@@ -42,7 +41,6 @@ const eitherOfTwo: HostCase = {
 
 const halves: HostCase = {
   name: 'halves',
-  long: true,
   what: 'split 3|2, both halves take and execute runs; healed, one cluster within 30 s has all of them',
   async body(world) {
     const { cluster } = world;
@@ -65,7 +63,6 @@ const halves: HostCase = {
 
 const cable: HostCase = {
   name: 'cable',
-  long: true,
   hosts: 2,
   what: 'the cable between two hosts is pulled and plugged in again: a deployment goes on through all of it, and who watches it sees its end',
   async body(world) {

@@ -18,7 +18,7 @@ export interface HostCase {
   readonly slots?: number;
   /** What this machine lacks for it. */
   readonly impossible?: () => string | false;
-  /** Too long for every test run. */
+  /** Whether the case is left out of `npm run test:full` and only runs in `npm run sim:hosts`. */
   readonly long?: boolean;
   body(world: World): Promise<void>;
 }
