@@ -1,198 +1,154 @@
 /**
- * `npm test`: types, format, lint, unused code, build, unit tests, end-to-end tests; then one line that says how it went. Every
- * step is run even if an earlier one failed, since one look should show everything; without a build there is nothing to
- * test end to end.
+ * The runner behind `npm test` and `npm run test:full`. All steps run even if one fails, so that a single run shows every
+ * problem. The exception is a failed build, which leaves nothing to test end to end.
  *
- * Real processes wait half of the time. What they leave of the processors goes to the unit tests that see no clock: these
- * run beside all other steps, at the lowest priority (unit.ts), and what they say is shown at the end.
- *
- * `npm test -- --check PROGRAM`: a further check, beside the unit tests that see a clock. It finds the built checkout in
- * `$SKEIN`, and ends with 0 when all is well. `--after PID`: this process installs programs that only real nodes need; what
- * can do without them begins before it has ended.
+ * Tests with real processes spend half of their time waiting. The unit tests that do not depend on a real clock use that
+ * idle CPU time: they run in the background at the lowest priority, and their output is printed last.
  */
-import { spawn } from 'node:child_process';
-import path from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
+import { existsSync } from 'node:fs';
 import { parseArgs } from 'node:util';
-import { killDescendants, STEP_MS_MAX } from './support/time-limits.ts';
+import { isEndToEnd } from './support/files.ts';
+import { RunningStep, type Outcome, type Step } from './support/step.ts';
+import { parseTier, type Tier } from './support/tiers.ts';
 
-/** Code is compiled once, not in each of some hundred processes. */
-const env = { NODE_COMPILE_CACHE: path.resolve('node_modules/.cache/compile'), ...process.env };
-
-const WHY_LINES = 30;
-
-interface Step {
-  readonly name: string;
-  readonly command: readonly string[];
-  readonly env?: Readonly<Record<string, string>>;
-  /** In a session of its own: Linux shares the processors among sessions, and tests of commands begin hundreds. */
-  readonly detached?: boolean;
-}
-
-interface Outcome {
-  readonly name: string;
-  readonly failed: boolean;
-  readonly seconds: number;
-  /** Tests that passed, failed and were left out, by node:test's own count. */
-  readonly counts: ReadonlyMap<string, number>;
-  /** What it said of its failures; '' if it had none. */
-  readonly why: string;
-}
-
-const npmRun = (script: string, name = script, args: readonly string[] = []): Step => ({
-  name,
-  command: ['npm', 'run', '--silent', '--if-present', script, '--', ...args],
-});
-const unitTests = (part: 'timed' | 'timeless'): Step[] =>
-  ['1/2', '2/2'].map((lane) =>
-    npmRun('unit', `${part} unit ${lane}`, ['--part', part, '--lane', lane]),
-  );
-
-const { values: given } = parseArgs({
-  options: { after: { type: 'string' }, check: { type: 'string', multiple: true, default: [] } },
-});
-/** One after the other. */
-const checks: Step = {
-  name: 'checks',
-  command: [
-    'sh',
-    '-c',
-    'for one; do "$one" || failed=1; done; exit ${failed:-0}',
-    'sh',
-    ...given.check,
-  ],
-  env: { SKEIN: process.cwd() },
-  detached: true,
+const STEPS: Readonly<Record<Tier, readonly string[]>> = {
+  quick: ['types', 'format:check', 'lint', 'knip', 'build', 'unit', 'e2e'],
+  full: ['build', 'unit', 'check', 'e2e'],
 };
-const ofSources = ['types', 'format:check', 'lint', 'knip', 'build'].map((name) => npmRun(name));
-const timed = [...unitTests('timed'), ...(given.check.length > 0 ? [checks] : [])];
-const endToEnd = npmRun('e2e');
 
-/** A step whose words are kept until it is their turn. */
-class Running {
-  readonly outcome: Promise<Outcome>;
-  readonly #name: string;
-  #kept: Buffer[] | undefined = [];
+const HELP = `Usage:
+  npm test                    Run the quick tier: ${STEPS.quick.join(', ')}
+  npm run test:full           Run the tests that the quick tier leaves out: ${STEPS.full.join(', ')}
+  npm test -- STEP...         Run only these steps of the tier
+  npm test -- FILE...         Run all tests in these files, whatever their tier
 
-  constructor({ name, command: [program = '', ...args], env: more, detached }: Step) {
-    this.#name = name;
-    const began = performance.now();
-    const child = spawn(program, args, {
-      env: { ...env, ...more },
-      stdio: ['ignore', 'pipe', 'pipe'],
-      detached: detached === true,
-      shell: process.platform === 'win32',
-    });
-    let end = '';
-    const record = (chunk: Buffer): void => {
-      this.#tell(chunk);
-      end = (end + chunk.toString()).slice(-1_000_000);
-    };
-    let isTimedOut = false;
-    const limit = setTimeout(() => {
-      isTimedOut = true;
-      record(
-        Buffer.from(`\n${name} did not finish within ${STEP_MS_MAX / 1000} s and was stopped.\n`),
-      );
-      if (child.pid !== undefined) killDescendants(child.pid);
-      child.kill('SIGKILL');
-      // An orphaned process may still hold the pipes open.
-      child.stdout.destroy();
-      child.stderr.destroy();
-    }, STEP_MS_MAX);
-    child.stdout.on('data', record);
-    child.stderr.on('data', (chunk: Buffer) => this.#tell(chunk));
-    this.outcome = new Promise((resolve, reject) => {
-      child.on('error', reject);
-      child.on('close', (code) => {
-        clearTimeout(limit);
-        const failed = code !== 0 || isTimedOut;
-        resolve({
-          name,
-          failed,
-          seconds: (performance.now() - began) / 1000,
-          counts: countsIn(end),
-          why: failed ? failuresIn(end) : '',
-        });
-      });
-    });
-  }
+Options:
+  --check PROGRAM             Also run PROGRAM in the full tier, with the built checkout in $SKEIN. Repeatable.
+`;
 
-  #tell(chunk: Buffer): void {
-    if (this.#kept === undefined) process.stdout.write(chunk);
-    else this.#kept.push(chunk);
-  }
-
-  /** Shows what it has said, and from now on what it says. */
-  show(): Promise<Outcome> {
-    process.stdout.write(`── ${this.#name}\n${Buffer.concat(this.#kept ?? []).toString()}`);
-    this.#kept = undefined;
-    return this.outcome;
-  }
+interface Plan {
+  /** Steps that start first and run alongside all others. */
+  readonly background: readonly Step[];
+  /** Stages run one after another. The steps of a stage run in parallel. */
+  readonly stages: readonly (readonly Step[])[];
 }
 
-function countsIn(output: string): Map<string, number> {
-  return new Map(
-    Array.from(output.matchAll(/^(?:ℹ|#) (pass|fail|skipped) (\d+)$/gm), ([, name = '', count]) => [
-      name,
-      Number(count),
-    ]),
-  );
+function script(name: string, args: readonly string[] = [], label = name): Step {
+  return { name: label, command: ['npm', 'run', '--silent', name, '--', ...args] };
 }
 
-/** node:test repeats its failures at the end; of other programs the end has to do. */
-function failuresIn(output: string): string {
-  const at = output.lastIndexOf('failing tests:');
-  const lines = output.slice(Math.max(0, at)).trimEnd().split('\n');
-  const telling = lines.filter((line) => line.trim() !== '' && !/^\s+at .*node:/.test(line));
-  return (at === -1 ? telling.slice(-WHY_LINES) : telling.slice(1, WHY_LINES)).join('\n');
+function planTier(tier: Tier, names: readonly string[], checks: readonly string[]): Plan {
+  const ifSelected = (name: string, ...steps: Step[]): Step[] =>
+    names.includes(name) ? steps : [];
+  const unit = (part: string): Step[] =>
+    ['1/2', '2/2'].flatMap((lane) =>
+      ifSelected(
+        'unit',
+        script('unit', ['--tier', tier, '--part', part, '--lane', lane], `${part} unit ${lane}`),
+      ),
+    );
+  const check: Step = {
+    name: 'check',
+    command: ['sh', '-c', 'for p; do "$p" || failed=1; done; exit ${failed:-0}', 'sh', ...checks],
+    env: { SKEIN: process.cwd() },
+    detached: true,
+  };
+  const needsBuild = ['build', 'check', 'e2e'].some((name) => names.includes(name));
+  return {
+    background: unit('timeless'),
+    stages: [
+      ...['types', 'format:check', 'lint', 'knip'].map((name) => ifSelected(name, script(name))),
+      needsBuild ? [script('build')] : [],
+      [...unit('timed'), ...(checks.length > 0 ? ifSelected('check', check) : [])],
+      ifSelected('e2e', script('e2e', ['--tier', tier])),
+    ],
+  };
+}
+
+function planFiles(files: readonly string[]): Plan {
+  const unit = files.filter((file) => !isEndToEnd(file));
+  const endToEnd = files.filter(isEndToEnd);
+  return {
+    background: [],
+    stages: [
+      endToEnd.length > 0 ? [script('build')] : [],
+      unit.length > 0 ? [script('unit', unit)] : [],
+      endToEnd.length > 0 ? [script('e2e', endToEnd)] : [],
+    ],
+  };
+}
+
+async function execute({ background, stages }: Plan): Promise<Outcome[]> {
+  const outcomes: Outcome[] = [];
+  const inBackground = background.map((step) => new RunningStep(step));
+  for (const stage of stages) {
+    const isBuildBroken = outcomes.some(({ name, failed }) => name === 'build' && failed);
+    const steps = stage.filter(({ name }) => !(isBuildBroken && name === 'e2e'));
+    for (const running of steps.map((step) => new RunningStep(step)))
+      outcomes.push(await running.show());
+  }
+  for (const running of inBackground) outcomes.push(await running.show());
+  return outcomes;
 }
 
 function describe({ name, failed, seconds, counts }: Outcome): string {
-  const passed = counts.get('pass');
-  const skipped = counts.get('skipped') ?? 0;
-  const tests =
-    passed === undefined
-      ? ''
-      : ` ${passed} passed${failed ? `, ${counts.get('fail') ?? 0} failed` : ''}${skipped === 0 ? '' : `, ${skipped} skipped`}`;
-  return `${name}${failed ? ' FAILED' : ''}${tests} (${seconds.toFixed(0)} s)`;
+  const tests = counts.has('pass') ? ` ${counts.get('pass')} passed` : '';
+  const failures = (counts.get('fail') ?? 0) > 0 ? `, ${counts.get('fail')} failed` : '';
+  return `${name}${failed ? ' FAILED' : ''}${tests}${failures} (${seconds.toFixed(0)} s)`;
 }
 
-async function ended(pid: number): Promise<void> {
-  for (const end = performance.now() + STEP_MS_MAX; performance.now() < end;) {
-    try {
-      process.kill(pid, 0);
-    } catch {
-      return;
-    }
-    await pause(100);
+/** Repeats the failures, because they are thousands of lines up and many CI logs keep only the end. */
+function summarize(outcomes: readonly Outcome[], note: string | undefined): string {
+  const failures = outcomes.filter(({ failed }) => failed);
+  const failedFiles = new Set(outcomes.flatMap((outcome) => outcome.failedFiles));
+  const skipped = Map.groupBy(
+    outcomes.flatMap(({ skipReasons }) => skipReasons),
+    (reason) => reason,
+  );
+  const total = (name: string): number =>
+    outcomes.reduce((sum, { counts }) => sum + (counts.get(name) ?? 0), 0);
+  return [
+    ...failures.map(({ name, excerpt }) => `── ${name} failed\n${excerpt}`),
+    '',
+    ...Array.from(skipped, ([reason, { length }]) => `Skipped ${length}: ${reason}`),
+    ...(note === undefined ? [] : [note]),
+    ...(failedFiles.size > 0 ? [`To rerun: npm test -- ${[...failedFiles].join(' ')}`] : []),
+    `${failures.length > 0 ? 'FAILED' : 'All passed'}: ${outcomes.map(describe).join(' · ')}`,
+    `${total('pass')} passed, ${total('fail')} failed, ${total('skipped')} skipped\n`,
+  ].join('\n');
+}
+
+async function main(): Promise<number> {
+  const { values, positionals } = parseArgs({
+    allowPositionals: true,
+    options: {
+      tier: { type: 'string' },
+      check: { type: 'string', multiple: true, default: [] },
+      help: { type: 'boolean' },
+    },
+  });
+  if (values.help === true) {
+    process.stdout.write(HELP);
+    return 0;
   }
-  process.stdout.write(`Process ${pid} (--after) is still running; continuing without it.\n`);
+  const tier = parseTier(values.tier) ?? 'quick';
+  const areSteps = positionals.every((name) => STEPS[tier].includes(name));
+  if (!areSteps && !positionals.every((name) => name.endsWith('.ts') && existsSync(name))) {
+    process.stderr.write(
+      `Expected either steps of the ${tier} tier or test files, got: ${positionals.join(' ')}\n\n${HELP}`,
+    );
+    return 2;
+  }
+  const steps = positionals.length > 0 ? positionals : STEPS[tier];
+  const outcomes = await execute(
+    areSteps ? planTier(tier, steps, values.check) : planFiles(positionals),
+  );
+  const note =
+    areSteps && tier === 'quick'
+      ? 'This was the quick tier. `npm run test:full` runs the remaining tests.'
+      : undefined;
+  process.stdout.write(summarize(outcomes, note));
+  return outcomes.some(({ failed }) => failed) ? 1 : 0;
 }
 
-const outcomes: Outcome[] = [];
-/** Together; what they say comes one after the other. */
-async function all(steps: readonly Step[]): Promise<void> {
-  const running = steps.map((step) => new Running(step));
-  for (const one of running) outcomes.push(await one.show());
-}
-
-const beside = unitTests('timeless').map((step) => new Running(step));
-for (const step of ofSources) await all([step]);
-if (given.after !== undefined) await ended(Number(given.after));
-await all(timed);
-if (!outcomes.some(({ name, failed }) => name === 'build' && failed)) await all([endToEnd]);
-for (const one of beside) outcomes.push(await one.show());
-// Thousands of lines lie between a failure and the end, which is all that many logs keep.
-for (const { name, why } of outcomes)
-  if (why !== '') process.stdout.write(`── ${name} failed\n${why}\n`);
-const failed = outcomes.some((outcome) => outcome.failed);
-process.stdout.write(
-  `\n${failed ? 'FAILED' : 'All passed'}: ${outcomes.map(describe).join(' · ')}\n`,
-);
-const total = (name: string): number =>
-  outcomes.reduce((sum, outcome) => sum + (outcome.counts.get(name) ?? 0), 0);
-process.stdout.write(
-  `${total('pass')} passed, ${total('fail')} failed, ${total('skipped')} skipped\n`,
-);
-process.exitCode = failed ? 1 : 0;
+process.exitCode = await main();

@@ -1,27 +1,30 @@
 /**
- * `npm run e2e [-- FILE…]`: real processes, as built. They wait more than they compute, so two files run at a time; not
- * more, since nodes that do not get the processor take themselves for suspended.
+ * `npm run e2e [-- --tier quick|full | FILE…]` tests the built program with real processes. These tests wait more than they
+ * compute, so two files run at a time. With more, nodes are starved of CPU and conclude that they were suspended.
  */
-import { globSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { run } from 'node:test';
-import { spec } from 'node:test/reporters';
-import { longFirst } from './support/files.ts';
+import { parseArgs } from 'node:util';
+import { endToEndFiles, longFirst } from './support/files.ts';
+import { report } from './support/report.ts';
+import { parseTier } from './support/tiers.ts';
 import { failWhenStalled, TEST_MS_MAX } from './support/time-limits.ts';
 import { withTimes } from './support/times.ts';
 
+/** The slowest files, in descending order. */
 const LONG = [
   'hosts/',
+  'e2e/page',
   'e2e/crash',
   'e2e/upgrade',
   'e2e/install',
-  'e2e/page',
+  'e2e/simulator',
   'e2e/lost-files',
   'e2e/blobs',
   'e2e/clients',
   'e2e/files',
   'e2e/explain',
-  'e2e/bundles',
+  'e2e/two-nodes',
   'e2e/logs',
   'e2e/damage',
   'e2e/leave',
@@ -29,19 +32,16 @@ const LONG = [
   'e2e/limits',
 ];
 
-const given = process.argv.slice(2);
-const files =
-  given.length > 0
-    ? given
-    : longFirst(
-        ['test/hosts/*.e2e.ts', 'test/e2e/*.e2e.ts'].flatMap((pattern) => globSync(pattern).sort()),
-        LONG,
-      );
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: { tier: { type: 'string' } },
+});
 const tests = run({
-  files,
+  files:
+    positionals.length > 0 ? positionals : longFirst(endToEndFiles(parseTier(values.tier)), LONG),
   timeout: TEST_MS_MAX,
   concurrency: Math.min(2, availableParallelism()),
   execArgv: withTimes,
-}).on('test:fail', () => (process.exitCode = 1));
+});
 failWhenStalled(tests, TEST_MS_MAX);
-tests.compose(spec).pipe(process.stdout);
+report(tests);

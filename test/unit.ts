@@ -1,20 +1,26 @@
 /**
- * `npm run unit [-- FILE…]`: the unit tests, on all cores; by itself node:test leaves one free, which of two is half.
+ * `npm run unit [-- FILE…]` runs unit tests with one process per file, on all cores. By default node:test would leave one
+ * core idle, which is half of a small machine.
  *
- * `--part timed`: only those that see a clock, or start what sees one. `--part timeless`: the others, whose nodes live on
- * virtual time. Delays cannot make them fail, so they run at the lowest priority and disturb nobody. A part runs in
- * this one process, since to begin one for each file takes as much as the tests themselves. `--lane 1/2`: every second file.
- * `--seed 2`: property tests try other values.
+ *     --tier quick|full    Run only this tier. Default: all tests.
+ *     --part timed         Run only the files that depend on a real clock.
+ *     --part timeless      Run only the other files, at the lowest priority. Delays cannot make them fail.
+ *     --lane 1/2           Run the first of every two files.
+ *     --seed N             Generate different values in property tests.
+ *
+ * With `--part`, all files run in this process, because starting a process for each takes as long as the tests do.
  */
 import { globSync } from 'node:fs';
 import { availableParallelism, constants, setPriority } from 'node:os';
 import { run } from 'node:test';
-import { spec } from 'node:test/reporters';
 import { parseArgs } from 'node:util';
 import { isTimed, longFirst } from './support/files.ts';
+import { report } from './support/report.ts';
+import { parseTier, tierFilter } from './support/tiers.ts';
 import { BACKGROUND_TEST_MS_MAX, failWhenStalled, TEST_MS_MAX } from './support/time-limits.ts';
-import { noteTimes, withTimes } from './support/times.ts';
+import { timesModule, withTimes } from './support/times.ts';
 
+/** The slowest files, in descending order. Lanes take them in turn. */
 const LONG = [
   'sim/scenarios',
   'docs/commands',
@@ -32,12 +38,14 @@ const LONG = [
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
+    tier: { type: 'string' },
     part: { type: 'string' },
     lane: { type: 'string', default: '1/1' },
     seed: { type: 'string', default: '1' },
   },
 });
 const { part } = values;
+const tier = parseTier(values.tier);
 const [lane = 1, lanes = 1] = values.lane.split('/').map(Number);
 if (part !== undefined && part !== 'timed' && part !== 'timeless')
   throw new Error(`--part ${part}: expected timed or timeless`);
@@ -47,21 +55,18 @@ const all = patterns.flatMap((pattern) => globSync(pattern).sort());
 const ofPart =
   part === undefined ? all : all.filter((file) => isTimed(file) === (part === 'timed'));
 const files = longFirst(ofPart, LONG).filter((_file, at) => at % lanes === lane - 1);
-if (files.length === 0) throw new Error(`no file fits ${patterns.join(' ')}`);
+if (files.length === 0) throw new Error(`No test file matches ${patterns.join(' ')}`);
 process.env['TEST_SEED'] = values.seed;
+process.env['TEST_TIER'] = tier ?? '';
 const chance = new URL('support/chance.ts', import.meta.url).href;
 if (part !== undefined) await import(chance);
 const timeout = part === 'timeless' ? BACKGROUND_TEST_MS_MAX : TEST_MS_MAX;
-const tests = run(
-  part !== undefined
-    ? { files, timeout, isolation: 'none' }
-    : {
-        files,
-        timeout,
-        concurrency: availableParallelism(),
-        execArgv: ['--import', chance, ...withTimes],
-      },
-).on('test:fail', () => (process.exitCode = 1));
+const tests = run({
+  timeout,
+  ...tierFilter(tier),
+  ...(part === undefined
+    ? { files, concurrency: availableParallelism(), execArgv: ['--import', chance, ...withTimes] }
+    : { files: [...timesModule, ...files], isolation: 'none' }),
+});
 failWhenStalled(tests, timeout);
-if (part !== undefined) noteTimes(tests);
-tests.compose(spec).pipe(process.stdout);
+report(tests);

@@ -1,7 +1,9 @@
-/** Which test files run when. */
+/** Decides which test files run when. */
+import { globSync, readFileSync } from 'node:fs';
 import path from 'node:path';
+import type { Tier } from './tiers.ts';
 
-/** Who is kept waiting here may fail: real processes, sockets, disks and browsers. */
+/** These unit tests use real processes, sockets, disks or browsers, and may fail if they are starved of CPU. */
 const TIMED = [
   'test/cli/',
   'test/docker/',
@@ -14,13 +16,45 @@ const TIMED = [
   'test/sim/html/browser.test.ts',
 ];
 
-/** Sees a real clock, or starts what sees one; all others live on virtual time or none, and take as long as they take. */
+/** The end-to-end files of the quick tier. They need no browser, no root and no network. */
+export const QUICK_END_TO_END = [
+  'test/e2e/conditions.e2e.ts',
+  'test/e2e/two-nodes.group.ts',
+  'test/e2e/released.e2e.ts',
+];
+
+/** Returns whether a unit test file depends on a real clock. All other files use virtual time or none. */
 export function isTimed(file: string): boolean {
   const name = nameOf(file);
   return TIMED.some((timed) => name.startsWith(timed));
 }
 
-/** What begins last decides when all of it ends. @param long parts of names, the longest first. */
+export function isEndToEnd(file: string): boolean {
+  return /\.(?:e2e|group)\.ts$/.test(file);
+}
+
+/**
+ * Returns the end-to-end files of a tier, or of both tiers. A `.group.ts` file replaces the files that it imports. They
+ * then run in one process, where they share the browser and any cluster that is declared `shared`.
+ */
+export function endToEndFiles(tier?: Tier): string[] {
+  const find = (pattern: string): string[] => globSync(pattern).map(nameOf).sort();
+  const groups = find('test/{e2e,hosts}/*.group.ts');
+  const grouped = groups.flatMap((group) =>
+    Array.from(readFileSync(group, 'utf8').matchAll(/^import '(.*)';/gm), ([, member = '']) =>
+      path.posix.join(path.posix.dirname(group), member),
+    ),
+  );
+  return [...groups, ...find('test/{e2e,hosts}/*.e2e.ts')]
+    .filter((file) => !grouped.includes(file))
+    .filter((file) => tier === undefined || QUICK_END_TO_END.includes(file) === (tier === 'quick'));
+}
+
+/**
+ * Sorts slow files to the front, so that none of them starts last and delays the end of the run.
+ *
+ * @param long Substrings of file names, slowest first.
+ */
 export function longFirst(files: readonly string[], long: readonly string[]): string[] {
   const rank = (file: string): number => {
     const found = long.findIndex((part) => nameOf(file).includes(part));

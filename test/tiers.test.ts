@@ -1,0 +1,66 @@
+/** Every test must belong to a tier. These tests catch the mistakes that would drop one from both. */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import test from 'node:test';
+import { plainEnvironment } from './support/environment.ts';
+import { endToEndFiles, QUICK_END_TO_END } from './support/files.ts';
+import { parseResults } from './support/report.ts';
+
+const sources = globSync('test/**/*.ts')
+  .filter((file) => !/^tiers\./.test(path.basename(file)))
+  .map((file) => ({ file, text: readFileSync(file, 'utf8') }));
+
+const filesWhere = (isWrong: (text: string) => boolean): string[] =>
+  sources.filter(({ text }) => isWrong(text)).map(({ file }) => file);
+
+test('subtests have no tier tag, because no tier would run them', () => {
+  assert.deepEqual(
+    filesWhere((text) => /(?:\.test|\bstep)\(\s*['"`].*\[(?:full|both)\]/.test(text)),
+    [],
+  );
+});
+
+test('a file that sizes tests by tier tags them to run in both', () => {
+  assert.deepEqual(
+    filesWhere((text) => text.includes('byTier(') !== text.includes('[both]')),
+    [],
+  );
+});
+
+test('the tiers divide the end-to-end files between them', () => {
+  assert.deepEqual(endToEndFiles('quick').toSorted(), QUICK_END_TO_END.toSorted());
+  assert.deepEqual(
+    [...endToEndFiles('quick'), ...endToEndFiles('full')].toSorted(),
+    endToEndFiles().toSorted(),
+  );
+});
+
+test('tags select unit tests, and the report names skipped tests and failed files', (t) => {
+  const directory = mkdtempSync(path.join(tmpdir(), 'skein-tiers-'));
+  t.after(() => rmSync(directory, { recursive: true, force: true }));
+  const file = path.join(directory, 'sample.mjs');
+  writeFileSync(
+    file,
+    `import test from 'node:test';
+    import { byTier } from ${JSON.stringify(import.meta.resolve('./support/tiers.ts'))};
+    test('untagged', () => {});
+    test('skipped', { skip: 'no such program' }, () => {});
+    test('sized ' + byTier('small', 'large') + ' [both]', () => {});
+    test('heavy [full]', () => Promise.reject(new Error('expected')));`,
+  );
+  const run = (tier: string): unknown => {
+    const { status, stdout } = spawnSync(
+      process.execPath,
+      ['test/unit.ts', '--part', 'timeless', '--tier', tier, file],
+      { env: { ...plainEnvironment(), NO_COLOR: '1', TEST_TIMES: undefined }, encoding: 'utf8' },
+    );
+    const { skipReasons, failedFiles } = parseResults(stdout);
+    const passed = Array.from(stdout.matchAll(/^✔ (.*) \(/gm), ([, name]) => name);
+    return [status, passed, skipReasons, failedFiles];
+  };
+  assert.deepEqual(run('quick'), [0, ['untagged', 'sized small [both]'], ['no such program'], []]);
+  assert.deepEqual(run('full'), [1, ['sized large [both]'], [], [path.relative('.', file)]]);
+});
