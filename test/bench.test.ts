@@ -15,7 +15,7 @@ import { SEARCH_STEPS_MAX } from '../src/core/plan/limits.ts';
 /** The search for a better order ends with the round in which it has used up its steps; without needs, with its first look. */
 const SEARCH_SLICES_MAX = (1.25 * SEARCH_STEPS_MAX) / STEPS_PER_SLICE;
 
-test('bench plan: every shape is planned, in more slices where there is more to look at', async () => {
+test('bench plan: every shape is planned, in more slices where there is more to look at [full]', async () => {
   const figures = await measurePlan([300, 12_000], 1);
   assert.equal(figures.length, 8);
   for (const { modules, planner, reducer, needs, shape } of figures) {
@@ -36,7 +36,7 @@ test('bench plan: every shape is planned, in more slices where there is more to 
   );
 });
 
-test('bench loop: each thing is done to a run, and what it holds is measured', async () => {
+test('bench loop: each thing is done to a run, and what it holds is measured [full]', async () => {
   const figures = await measureLoop([300]);
   const [{ modules, holdMs }] = figures as [LoopFigures];
   assert.equal(modules, 300);
@@ -55,7 +55,7 @@ test('bench loop: each thing is done to a run, and what it holds is measured', a
   );
 });
 
-test('bench idle: three nodes are looked at from outside', async (t) => {
+test('bench idle: three nodes are looked at from outside [full]', async (t) => {
   const figures = await measureIdle(0, 1000);
   if (figures.nodes.length === 0) return t.skip('needs /proc');
   assert.deepEqual(
@@ -69,7 +69,7 @@ test('bench idle: three nodes are looked at from outside', async (t) => {
   assert.match(describeIdle(figures), /^ {2}leader +cpu [\d.]+ %, \d+ wakes\/s; node \d+ MB /m);
 });
 
-test('bench simulator: a cluster stands in a browser, and pictures of it are made', async (t) => {
+test('bench simulator: a cluster stands in a browser, and pictures of it are made [full]', async (t) => {
   const figures = await measureSimulator([{ machines: 3, steps: 10 }], 20);
   if (figures === undefined) return t.skip('needs Linux and Chromium');
   assert.ok(figures[0]!.standsMs > 0);
@@ -89,7 +89,7 @@ test('bench page: what does not come is named, with what there is instead', asyn
   assert.equal(await within(60_000, 'a card', Promise.resolve(3)), 3);
 });
 
-test('bench page: each view of a run is opened and measured', async (t) => {
+test('bench page: each view of a run is opened and measured [full]', async (t) => {
   const figures = await measurePage([200], 1, { logMiB: 1, tabs: 2, kills: 0 });
   if (figures === undefined) return t.skip('there is no Chromium here');
   const [, { cpuMs }] = figures as [PageFigures, PageFigures];
@@ -100,7 +100,7 @@ test('bench page: each view of a run is opened and measured', async (t) => {
   assert.doesNotMatch(text, /NaN|KB .* missed/);
 });
 
-test('bench makespan, planned: 4 and 16 slots over three nodes', (t) => {
+test('bench makespan, planned: 4 and 16 slots over three nodes [full]', (t) => {
   const rows = planAll(workloads());
   if (rows.length === 0) return t.skip('the recorded workflows are not at hand');
   assert.ok(rows.length >= 34);
@@ -111,7 +111,7 @@ test('bench makespan, planned: 4 and 16 slots over three nodes', (t) => {
   assert.ok(mean <= 0.995, `${mean}`);
 });
 
-test('bench makespan, with files: a planner that knows the network beats one that does not', () => {
+test('bench makespan, with files: a planner that knows the network beats one that does not [full]', () => {
   const rows = planFiles(madeCases(), [4, 16]);
   for (const { graph, slots, plannedOverBlind, plannedMovedMib, blindMovedMib } of rows)
     assert.ok(plannedOverBlind <= 1.01 && plannedMovedMib <= blindMovedMib, `${graph} on ${slots}`);

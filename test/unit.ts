@@ -23,16 +23,15 @@ import { timesModule, withTimes } from './support/times.ts';
 /** The slowest files, in descending order. Lanes take them in turn. */
 const LONG = [
   'sim/scenarios',
-  'docs/commands',
-  'docker/image',
-  'sim/mutants',
-  'core/cell/oracle',
-  'io/executor/files',
-  'runtime/blobs.',
   'sim/seeds',
-  'io/libp2p/admission',
+  'sim/mutants',
+  'runtime/blobs.',
+  'bench.',
+  'docs/commands',
+  'cli/client',
+  'docker/image',
+  'core/cell/oracle',
   'sim/faults',
-  'io/executor/command',
 ];
 
 const { values, positionals } = parseArgs({

@@ -137,7 +137,7 @@ test('a token goes to TCP endpoints', async (t) => {
   assert.deepEqual(seen, ['Bearer abc', undefined]);
 });
 
-test('a file whose connection breaks is the fault of the network, and said so', async (t) => {
+test('a file whose connection breaks is the fault of the network, and said so [full]', async (t) => {
   const breaking = await serve(t, (_request, response) => {
     response.writeHead(200, { 'content-length': '1000000' }).write('half');
     setImmediate(() => response.destroy());
@@ -204,7 +204,7 @@ test('an event stream gives up when no node is found in time', async () => {
   );
 });
 
-test('a file is not given up because its reader is slow, though it is when the node says nothing more', async (t) => {
+test('a file is not given up because its reader is slow, though it is when the node says nothing more [full]', async (t) => {
   const bytes = Buffer.alloc(8 * 1024 * 1024, 'x');
   const node = await serve(t, (_request, response) => void response.writeHead(200).end(bytes));
   const client = new Client({ endpoints: () => [node], requestMs: 1000 });

@@ -316,7 +316,7 @@ test('what no event told is read from the whole run at the end', async (t) => {
   assert.match(stdout, /00:00:08 PublishResults succeeded in 00:00:02 on node1\n/);
 });
 
-test('a run of 5,000 modules: its past and its end come whole, though they come at once', async (t) => {
+test('a run of 5,000 modules: its past and its end come whole, though they come at once [full]', async (t) => {
   const bed = new TestBed(t);
   const api = new FakeNode();
   await bed.serve(api);

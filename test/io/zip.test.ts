@@ -90,7 +90,7 @@ test('files, programs and folders, with any name', { skip }, async (t) => {
   });
 });
 
-test('more files than the old format has numbers for', { skip }, async (t) => {
+test('more files than the old format has numbers for [full]', { skip }, async (t) => {
   const entries = Array.from({ length: 70_000 }, (_, at) => entry(`f${at}`, 'text'));
   const archive = await bytesOf(entries);
   assert.equal(archive.length, zipLength(entries));

@@ -7,6 +7,7 @@ import type { Json } from '../../src/core/cell/spec/types.ts';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { evaluateEnv, type ExpressionContext } from '../../src/pipeline/expressions/expressions.ts';
 import { failure, load } from './helpers.ts';
+import { byTier } from '../support/tiers.ts';
 
 const context: ExpressionContext = {
   params: {
@@ -231,13 +232,13 @@ for (const value of evil) {
   });
 }
 
-test('any parameter arrives as it is', async () => {
+test('any parameter arrives as it is [both]', async () => {
   const yaml = 'params: { x: {} }\nmodules:\n  a: { run: \'printf "%s" "${{ params.x }}"\' }\n';
   const text = fc
     .string({ unit: 'grapheme', maxLength: 40 })
     .filter((value) => !value.includes('\0') && value.isWellFormed());
   await fc.assert(
     fc.asyncProperty(text, async (x) => assert.equal(await shell(yaml, { x }), x)),
-    { numRuns: 40 },
+    { numRuns: byTier(10, 40) },
   );
 });

@@ -162,7 +162,7 @@ test('YAML-like text', () => {
   );
 });
 
-test('right files with one piece changed', () => {
+test('right files with one piece changed [full]', () => {
   const change = fc.tuple(
     fc.constantFrom(...Object.values(goodCorpus)),
     fc.nat(),
@@ -178,7 +178,7 @@ test('right files with one piece changed', () => {
   );
 });
 
-test('any document as YAML, as JSON and through the builder', () =>
+test('any document as YAML, as JSON and through the builder [full]', () =>
   fc.assert(
     fc.asyncProperty(fc.oneof(values, nearlyRight), async (value) => {
       await survives(() => load(stringify(value, { aliasDuplicateObjects: false })));

@@ -21,7 +21,7 @@ for (const size of [0, 1, BLOB_CHUNK_BYTES - 1, BLOB_CHUNK_BYTES, BLOB_CHUNK_BYT
   });
 }
 
-test('four nodes that fetch at once give each other what they have: the origin sends less than twice the file', () => {
+test('four nodes that fetch at once give each other what they have: the origin sends less than twice the file [full]', () => {
   const lab = new Lab('swarm', 5);
   const [origin, ...others] = lab.cluster.nodes as [SimNode, ...SimNode[]];
   const one = file(64 * MIB);
@@ -35,7 +35,7 @@ test('four nodes that fetch at once give each other what they have: the origin s
   );
 });
 
-test('after a kill of the receiver only what is missing is sent again', () => {
+test('after a kill of the receiver only what is missing is sent again [full]', () => {
   const lab = new Lab('receiver', 3);
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
   const one = file(40 * MIB);
@@ -144,7 +144,7 @@ test('a full disk ends the fetch with a clear error and leaves nothing half done
   lab.assertWhole(b, one);
 });
 
-test('whatever breaks on the way, what arrives is right', () => {
+test('whatever breaks on the way, what arrives is right [full]', () => {
   for (let seed = 0; seed < 12; seed++) {
     const lab = new Lab(`broken ${seed}`, 4);
     const random = lab.cluster.random.fork('trouble');
@@ -269,7 +269,7 @@ test('an answer that nobody waits for any more is not sent to its end', () => {
   assert.ok(lab.sent(a) < 3 * MIB, `${lab.sent(a)} bytes were sent`);
 });
 
-test('what nobody waits for leaves the line to what somebody waits for, and goes on', () => {
+test('what nobody waits for leaves the line to what somebody waits for, and goes on [full]', () => {
   const lab = new Lab('urgent', 2);
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
   // Different bytes, or one would be the other.

@@ -81,7 +81,7 @@ test('what cannot be compressed costs nothing over a slow line', () => {
   assert.ok(ms < 1.01 * plain.ms, `${ms} ms instead of ${plain.ms}`);
 });
 
-test('a large file that cannot be compressed is not tried again and again', (t) => {
+test('a large file that cannot be compressed is not tried again and again [full]', (t) => {
   const tries = t.mock.method(SimCompressor.prototype, 'compress').mock;
   way('in vain for long', fileOf(randomBytes(96 * MIB)), [true, true], {
     network: { bytesPerMs: 50_000 },
@@ -98,7 +98,7 @@ test('of a file that can be compressed in part, that part is', () => {
   assert.ok(sent > 8 * MIB && sent < 10 * MIB, `${sent} bytes`);
 });
 
-test('beside other work, where it takes longer than the line would, the line never waits for it', () => {
+test('beside other work, where it takes longer than the line would, the line never waits for it [full]', () => {
   const one = file(12 * MIB);
   const plain = way('plain', one, [false, true]);
   for (const slowness of [10, 30, 100, 1000]) {
@@ -122,7 +122,7 @@ test('over a fast line nothing is compressed', () => {
   assert.equal(compressed, 0);
 });
 
-test('with a node that cannot files come as they are, whichever of the two it is', () => {
+test('with a node that cannot files come as they are, whichever of the two it is [full]', () => {
   const one = file(9 * MIB);
   for (const can of [
     [false, true],
@@ -231,7 +231,7 @@ test('a limit is one of the line: what is compressed comes sooner', () => {
   assert.ok(ms < 100, `${ms} ms`);
 });
 
-test('pieces of an answer leave in their order, however long each takes to be compressed, and are what they were', () => {
+test('pieces of an answer leave in their order, however long each takes to be compressed, and are what they were [full]', () => {
   fc.assert(
     fc.property(
       fc.nat(),

@@ -28,7 +28,7 @@ test('a full disk takes a blob after all when others can go', () => {
   lab.assertWhole(b, one);
 });
 
-test('a blob that is beyond the room is refused before any of it is sent, and nothing is removed in vain', () => {
+test('a blob that is beyond the room is refused before any of it is sent, and nothing is removed in vain [full]', () => {
   const lab = new Lab('room', 2);
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
   const old = file(8 * MIB + 1);
@@ -80,7 +80,7 @@ test('a node that cannot ask which blobs are needed removes none', () => {
   assert.ok(b.blobs.whole.has(old.cid));
 });
 
-test('what has expired goes by itself, also on a node without a log, and half a blob that nobody fetches', () => {
+test('what has expired goes by itself, also on a node without a log, and half a blob that nobody fetches [full]', () => {
   const lab = new Lab('expired', 3, { blobRetentionMs: SWEEP_EVERY_MS / 2 });
   const [a] = lab.cluster.nodes as [SimNode];
   const [worker] = lab.cluster.nodes.filter((node) => node.runtime?.replica === undefined);
@@ -98,7 +98,7 @@ test('what has expired goes by itself, also on a node without a log, and half a 
   assert.equal(holder.blobs.parts.size, 0);
 });
 
-test('files stay where a clock is a month ahead, from its start or since it was set', () => {
+test('files stay where a clock is a month ahead, from its start or since it was set [full]', () => {
   const lab = new Lab('ahead', 3);
   const nodes = lab.cluster.nodes as [SimNode, SimNode, SimNode];
   const one = file(5000);
@@ -116,7 +116,7 @@ test('files stay where a clock is a month ahead, from its start or since it was 
   for (const node of nodes) assert.ok(node.blobs.whole.has(one.cid), node.name);
 });
 
-test('an hour of work on full disks: what a live run needs stays, though nobody uses it; what has ended makes room', () => {
+test('an hour of work on full disks: what a live run needs stays, though nobody uses it; what has ended makes room [full]', () => {
   const lab = new Lab('hour', 3, { blobRetentionMs: 2 * SWEEP_EVERY_MS });
   const leaves = (...inputs: ModuleFiles['inputs']): { readonly files: ModuleFiles } => ({
     files: { inputs, outputs: [{ name: 'o', pattern: 'o' }] },

@@ -64,7 +64,7 @@ const kinds: Readonly<Record<string, Partial<FaultMix>>> = {
 };
 
 for (const [kind, faults] of Object.entries(kinds)) {
-  test(`${kind}: alone, it happens, and nothing else does`, () => {
+  test(`${kind}: alone, it happens, and nothing else does [full]`, () => {
     // A disk fails only where something is written, a supervisor is missed only where something is executed.
     const { figures, neverFired } = under(
       faults,
@@ -138,7 +138,7 @@ test('who has no files can lose none; where there is one, it is lost', () => {
   }
 });
 
-test('a failed disk ends the node with a reason, and it comes back', () => {
+test('a failed disk ends the node with a reason, and it comes back [full]', () => {
   const { cluster, figures, lines } = under({ diskErrorEveryMs: 3000 }, 'disk-ends', true);
   assert.ok((figures['endedByDisk'] ?? 0) > 0);
   assert.ok(lines.some((line) => /fatal: .*EIO/.test(line)));
@@ -149,7 +149,7 @@ test('a failed disk ends the node with a reason, and it comes back', () => {
   assert.ok(cluster.runUntil(all, 15_000), 'all are back');
 });
 
-test('a full disk ends no node', () => {
+test('a full disk ends no node [full]', () => {
   const faults = { diskFullEveryMs: 1000, diskFullMeanMs: 5000 };
   const { cluster, figures } = under(faults, 'disk-full', true);
   assert.ok((figures['diskFullWrites'] ?? 0) > 0, JSON.stringify(figures));
@@ -157,7 +157,7 @@ test('a full disk ends no node', () => {
   assert.ok(cluster.nodes.every((node) => node.state === 'up'));
 });
 
-test('a node whose log is damaged says so, does not vote, and joins again as a new member', () => {
+test('a node whose log is damaged says so, does not vote, and joins again as a new member [full]', () => {
   const { cluster, figures, lines } = under({ flipEveryMs: 2500 }, 'flips', true);
   const noticed = Object.keys(figures).filter((kind) => /^flip-.*-noticed$/.test(kind));
   assert.ok(noticed.length > 0, JSON.stringify(figures));
@@ -253,7 +253,7 @@ test('what is violated after a rollback is counted, with its excuse; a disk that
   assert.equal(other.violation?.excuse, undefined);
 });
 
-test('a second cell is excused only where somebody had nothing on its disk', () => {
+test('a second cell is excused only where somebody had nothing on its disk [full]', () => {
   for (const told of [false, true]) {
     const args = { seed: 'second cell', nodes: 3, minutes: 1, faults: false };
     const simulation = new Simulation(args, drawOptions(args));

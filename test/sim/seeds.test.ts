@@ -33,13 +33,13 @@ function passes(seed: string, nodes: number, minutes: number, parting = false): 
 }
 
 for (const { seed, nodes, minutes, parting, found } of corpus) {
-  test(`seed ${seed} once found: ${found}`, () => passes(seed, nodes, minutes, parting));
+  test(`seed ${seed} once found: ${found} [full]`, () => passes(seed, nodes, minutes, parting));
 }
 
 for (const nodes of [1, 3, 4, 7])
   test(`${nodes} nodes under faults`, () => passes(`nodes-${nodes}`, nodes, 0.3));
 
-test('clusters that part and meet under faults', () => {
+test('clusters that part and meet under faults [full]', () => {
   const counts = { parted: 0, merges: 0 };
   for (const nodes of [2, 3, 5])
     for (const seed of ['parting', 'meeting']) {
@@ -87,7 +87,7 @@ test('every violation has the exit code of its kind', () => {
   assert.deepEqual(codes, [10, 11, 11, 11, 12, 12, 12]);
 });
 
-test('the command prints options and figures, and exits 2 on bad arguments and 12 on a violation', () => {
+test('the command prints options and figures, and exits 2 on bad arguments and 12 on a violation [full]', () => {
   const main = (...argv: string[]): { status: number | null; output: string } => {
     const { status, stdout, stderr } = spawnSync(process.execPath, ['sim/main.ts', ...argv], {
       encoding: 'utf8',

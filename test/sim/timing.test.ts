@@ -14,7 +14,7 @@ function quantile(values: readonly number[], share: number): number {
   return sorted[Math.min(sorted.length - 1, Math.floor(share * sorted.length))] as number;
 }
 
-test('T1: after a crash of the leader the next claim is committed within 150 ms', (t) => {
+test('T1: after a crash of the leader the next claim is committed within 150 ms [full]', (t) => {
   const times = seeds.map((seed) => failoverMs({ seed, nodes: 3 }, 'process'));
   t.diagnostic(
     `crash of the leader to next claim, virtual ms: p50 ${Math.round(quantile(times, 0.5))}, worst ${Math.round(quantile(times, 1))}`,
@@ -22,7 +22,7 @@ test('T1: after a crash of the leader the next claim is committed within 150 ms'
   assert.ok(Math.max(...times) <= 150, times.map(Math.round).join());
 });
 
-test('a silent loss of the leader costs an election timeout, not more', (t) => {
+test('a silent loss of the leader costs an election timeout, not more [full]', (t) => {
   const times = seeds.map((seed) => failoverMs({ seed, nodes: 3 }, 'pause'));
   t.diagnostic(
     `silent loss of the leader to next claim, virtual ms: p50 ${Math.round(quantile(times, 0.5))}, worst ${Math.round(quantile(times, 1))}`,
@@ -30,7 +30,7 @@ test('a silent loss of the leader costs an election timeout, not more', (t) => {
   assert.ok(Math.max(...times) <= 1250, times.map(Math.round).join());
 });
 
-test('T1: leadership is handed over within two round trips', () => {
+test('T1: leadership is handed over within two round trips [full]', () => {
   const roundTripMs = 20;
   const network = { delayMinMs: roundTripMs / 2, delayJitterMs: 0.001 };
   for (const seed of seeds.slice(0, 4)) {
@@ -40,7 +40,7 @@ test('T1: leadership is handed over within two round trips', () => {
   }
 });
 
-test('L8: ten quiet minutes bring no election and no change of members', () => {
+test('L8: ten quiet minutes bring no election and no change of members [full]', () => {
   assert.deepEqual(quietChanges({ seed: 'quiet' }, 600_000), {
     elections: 0,
     configChanges: 0,

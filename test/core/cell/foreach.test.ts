@@ -277,7 +277,7 @@ test('a barrier waits for all items', () => {
   assert.equal(cell.module(run, 2).phase, 'ready');
 });
 
-test('empty lists one behind the other end at once, however many', () => {
+test('empty lists one behind the other end at once, however many [full]', () => {
   for (const barrier of ['none', 'wave'] as const) {
     const cell = new TestCell();
     const modules = Array.from({ length: 20_000 }, (_, at) =>

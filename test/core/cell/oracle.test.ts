@@ -73,7 +73,7 @@ test('conditions follow the rules of the same model, command by command', () => 
 });
 
 for (const name of ['condition-ignored', 'clean-up-cancelled']) {
-  test(`${name} is noticed by the model`, () => {
+  test(`${name} is noticed by the model [full]`, () => {
     const { failed } = fc.check(
       fc.property(steps(150), (list) =>
         followLog(list, { policies: true, conditions: true, mutants: new Set([name]) }),
@@ -85,7 +85,7 @@ for (const name of ['condition-ignored', 'clean-up-cancelled']) {
 }
 
 for (const name of ['copies-not-demanded', 'invalidate-keeps-generation', 'room-freed-twice']) {
-  test(`${name} is noticed by the model`, () => {
+  test(`${name} is noticed by the model [full]`, () => {
     const { failed } = fc.check(
       fc.property(steps(150), (list) =>
         followLog(list, { policies: true, files: true, mutants: new Set([name]) }),
@@ -97,7 +97,7 @@ for (const name of ['copies-not-demanded', 'invalidate-keeps-generation', 'room-
 }
 
 for (const { name } of policyMutants) {
-  test(`${name} is noticed by the model`, () => {
+  test(`${name} is noticed by the model [full]`, () => {
     const { failed } = fc.check(
       fc.property(steps(150), (list) =>
         followLog(list, { policies: true, mutants: new Set([name]) }),

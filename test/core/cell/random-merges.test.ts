@@ -20,6 +20,7 @@ import { cellId } from '../../../src/core/lib/ids.ts';
 import { cellName, TestCell } from './cells.ts';
 import { copyOf, goOn, handOver } from './halves.ts';
 import { RandomLog, steps, type Step } from './random-log.ts';
+import { byTier } from '../../support/tiers.ts';
 
 const ROUNDS = Number(process.env['MERGE_ROUNDS'] ?? 48);
 
@@ -162,7 +163,7 @@ function checkOrder(state: CellState): void {
   }
 }
 
-test('a merge keeps every success, orders groups, ends duplicates, and can be repeated', () => {
+test('a merge keeps every success, orders groups, ends duplicates, and can be repeated [both]', () => {
   let corrected = 0;
   const history = fc.tuple(steps(40), steps(70), steps(70), steps(70), steps(40));
   fc.assert(
@@ -200,7 +201,11 @@ test('a merge keeps every success, orders groups, ends duplicates, and can be re
       for (const run of state.runs.values())
         assert.ok(!isRunFinal(run.phase) || run.modules.every(({ phase }) => isFinal(phase)));
     }),
-    { numRuns: ROUNDS, seed: Number(process.env['MERGE_SEED'] ?? 1), endOnFailure: true },
+    {
+      numRuns: byTier(ROUNDS / 4, ROUNDS),
+      seed: Number(process.env['MERGE_SEED'] ?? 1),
+      endOnFailure: true,
+    },
   );
   assert.ok(corrected > 0);
 });

@@ -98,7 +98,7 @@ test('one client whose clock is ahead shuts out no other', () => {
   assert.ok(cell.state.requests.has(keys[0]!), 'its own key is the newest');
 });
 
-test('over 10,000 keys the oldest are forgotten, and then expired rather than run twice', () => {
+test('over 10,000 keys the oldest are forgotten, and then expired rather than run twice [full]', () => {
   const cell = new TestCell();
   const first = key(start, 0);
   for (let i = 0; i <= limits.REQUEST_KEYS_MAX; i++) {

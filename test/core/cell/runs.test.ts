@@ -429,7 +429,7 @@ test('runs are listed newest first, and found by id, short id or unique prefix',
     assert.equal(findRun(cell.state, none), undefined, none);
 });
 
-test('100,000 modules are accepted and cancelled', () => {
+test('100,000 modules are accepted and cancelled [full]', () => {
   const cell = new TestCell();
   const modules: ModuleSpec[] = Array.from({ length: 100_000 }, (_, i) =>
     module(`m${i}`, i < 100 ? [] : [i - 100]),

@@ -125,7 +125,7 @@ function follow(list: readonly Step[], count: (what: string) => void, conditions
 }
 
 for (const conditions of [false, true])
-  test(`S15: a cell that was restored goes on as the one that was not, whatever is taken over, made again or run again${conditions ? ', with conditions' : ''}`, () => {
+  test(`S15: a cell that was restored goes on as the one that was not, whatever is taken over, made again or run again${conditions ? ', with conditions' : ' [full]'}`, () => {
     const seen = new Map<string, number>();
     const count = (what: string): unknown => seen.set(what, (seen.get(what) ?? 0) + 1);
     fc.assert(

@@ -132,7 +132,7 @@ test('what would change on the wire is no JSON', () => {
   }
 });
 
-test('UTF-8 lengths are exact', () => {
+test('UTF-8 lengths are exact [full]', () => {
   fc.assert(
     fc.property(fc.string({ unit: 'binary' }), (text) =>
       assert.equal(utf8Length(text), new TextEncoder().encode(text).length),

@@ -120,7 +120,7 @@ test('compaction keeps a bounded tail', () => {
   assert.ok(log.lastWithTermAtMost(10, 1) < log.firstIndex - 1);
 });
 
-test('and a longer one, bounded as well, for who is just catching up', () => {
+test('and a longer one, bounded as well, for who is just catching up [full]', () => {
   const first = (bytes: number, needed: number | undefined): number => {
     const log = new RaftLog(NO_SNAPSHOT, [], 10);
     log.append(Array.from({ length: 5000 }, (_, i) => entry(i + 1, 1, false, bytes)));

@@ -95,7 +95,7 @@ test('the name depends on the bytes alone, not on how they come', async (t) => {
   assert.equal(names.size, 1);
 });
 
-test('a damaged copy is found wherever it is damaged, and removed', async (t) => {
+test('a damaged copy is found wherever it is damaged, and removed [full]', async (t) => {
   const path = folder(t);
   const bytes = randomBytes(BLOB_CHUNK_BYTES + 5000);
   await fc.assert(

@@ -152,7 +152,7 @@ test('it is waited for on a busy machine, too, and as long as it takes', async (
   assert.deepEqual([error, files?.['pieces']?.size], [null, 'piece;'.length * 5]);
 });
 
-test('who leaves something behind that looks at other files for ever has ended all the same', async (t) => {
+test('who leaves something behind that looks at other files for ever has ended all the same [full]', async (t) => {
   const one = lab(t);
   const outputs = [{ name: 'upper', pattern: 'upper.txt' }];
   assert.equal((await one.execute('restless', { outputs }, [], 5000)).error, null);

@@ -94,7 +94,7 @@ test('what an execution had got is kept while it runs, and the next one goes on 
   );
 });
 
-test('nothing is kept while nothing changes, and half of a change never', async (t) => {
+test('nothing is kept while nothing changes, and half of a change never [full]', async (t) => {
   const one = lab(t);
   const quiet = one.start(`echo once > "$SKEIN_CHECKPOINT_DIR/once"; ${waits(one)}; sleep 0.4`);
   await openWhen(one, () => one.kept.length === 1, 'a checkpoint');

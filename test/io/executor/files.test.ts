@@ -647,7 +647,7 @@ test('nothing is put into the folder of a module that has ended', async (t) => {
   assert.ok(!readdirSync(join(folder, 'in')).includes('B'));
 });
 
-test('output that ends late does not take the files a second time', async (t) => {
+test('output that ends late does not take the files a second time [full]', async (t) => {
   const outcome = await lab(t).execute('mkdir f && cd f && seq 8000 | xargs touch; sleep 0.1 &', {
     outputs: [{ name: 'f', pattern: 'f' }],
   });

@@ -89,7 +89,7 @@ test('an output that nothing matches is told with what was probably meant', asyn
     });
 });
 
-test('more files than one message can list are refused before any of them is moved', async (t) => {
+test('more files than one message can list are refused before any of them is moved [full]', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-many-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const work = join(folder, 'work');

@@ -72,7 +72,7 @@ const large = {
   pipeline: `modules:\n${Array.from({ length: 30_000 }, (_, i) => `  m${i}: { run: "true" }`).join('\n')}`,
 };
 
-test('what takes too long or too much memory is refused, and the next one is read', async () => {
+test('what takes too long or too much memory is refused, and the next one is read [full]', async () => {
   for (const [limits, why] of [
     [{ readMsMax: 300 }, /longer than 0\.3 s/],
     [{ memoryMibMax: 40 }, /more than 40 MiB of memory/],

@@ -135,7 +135,7 @@ test('a log that is stopped while it waits for room holds nobody up', () => {
   node.run(5000);
 });
 
-test('full and with room by turns, and killed at any moment: what was acknowledged is there', () => {
+test('full and with room by turns, and killed at any moment: what was acknowledged is there [full]', () => {
   let [filled, waited] = [0, 0];
   for (let seed = 0; seed < 300; seed++) {
     const random = new Prng(`full disk ${seed}`);

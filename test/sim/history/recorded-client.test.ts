@@ -206,7 +206,7 @@ test('several recorders on one clock: by time, what happens at one instant overl
   ]);
 });
 
-test('the command: exit codes 0, 2 and 12, and a text that says what is wrong', (t) => {
+test('the command: exit codes 0, 2 and 12, and a text that says what is wrong [full]', (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-history-'));
   t.after(() => rmSync(folder, { recursive: true }));
   const check = (...args: string[]): { status: number | null; output: string } => {

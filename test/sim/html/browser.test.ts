@@ -36,7 +36,7 @@ const text = (tab: Tab, id: string): Promise<string> =>
   tab.evaluate(`document.getElementById("${id}").textContent`, isString);
 
 test(
-  'keys, buttons and the scrubber move through the run; the violation is marked',
+  'keys, buttons and the scrubber move through the run; the violation is marked [full]',
   { skip },
   async (t) => {
     const { tab, data } = await openPage(t, { seed: '1', minutes: 0.3, violatedAtMs: 14_000 });
@@ -76,7 +76,7 @@ test(
 );
 
 test(
-  'narrow and wide, light and dark: nothing sticks out, text stands out from its ground',
+  'narrow and wide, light and dark: nothing sticks out, text stands out from its ground [full]',
   { skip },
   async (t) => {
     const { tab } = await openPage(t, { seed: '6', nodes: 9, minutes: 0.2 });

@@ -9,7 +9,7 @@ import type { TimelineEvent } from '../../../sim/timeline/events.ts';
 import { formatEvent, LastEvents } from '../../../sim/timeline/format.ts';
 import { Timeline } from '../../../sim/timeline/timeline.ts';
 
-test('the history is the same with a timeline and a recording as without', () => {
+test('the history is the same with a timeline and a recording as without [full]', () => {
   const args: SimArguments = { seed: '11', nodes: 5, minutes: 0.2 };
   const plain = simulate(args);
   const told = new Simulation(args, drawOptions(args));
