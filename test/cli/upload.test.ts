@@ -142,7 +142,7 @@ test('a file that changes on the way is not sent half old, half new', async (t) 
   assert.deepEqual([code, stdout], [2, '']);
   assert.match(
     stderr,
-    /error OPTION_INVALID: .*large changed while it was sent: send it again when nobody writes to it/,
+    /error OPTION_INVALID: .*large changed during the upload: retry when nothing is writing to it/,
   );
 });
 

@@ -268,8 +268,8 @@ test('node list, drain and undrain', async (t) => {
   assert.equal(api.members[1]?.state, 'alive');
   const unknown = await bed.run(['node', 'drain', 'nope']);
   assert.equal(unknown.code, 2);
-  assert.match(unknown.stderr, /NODE_NOT_FOUND: No node is called "nope"/);
-  assert.match((await bed.run(['node', 'drain', 'node'])).stderr, /"node" fits 3 nodes/);
+  assert.match(unknown.stderr, /NODE_NOT_FOUND: No node is named "nope"/);
+  assert.match((await bed.run(['node', 'drain', 'node'])).stderr, /"node" matches 3 nodes/);
 });
 
 test('what troubles a node is shown by node list, node view and status', async (t) => {

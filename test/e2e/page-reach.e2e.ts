@@ -32,7 +32,7 @@ scenario('reaching the page', { skip: noBrowser }, async (cluster, step) => {
     assert.equal(new URL(page.url()).hash, '');
     assert.deepEqual(wrong, []);
     const second = await openPage(node, link);
-    await second.page.getByText('This link was used before, or is older than a minute').waitFor();
+    await second.page.getByText('This login link was already used or has expired').waitFor();
     await second.page.getByRole('heading', { name: 'This node asks for its token' }).waitFor();
     await Promise.all([page.close(), second.page.close()]);
   });

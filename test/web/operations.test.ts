@@ -24,7 +24,7 @@ test('the node takes every body that the page gives as an example', async () => 
       url: path.replaceAll(/\{\w+\}/g, 'x'),
       payload: schemas.example(operation.body[1]) as object,
     });
-    assert.doesNotMatch(answer.payload, /body does not fit/, `${method} ${path}`);
+    assert.doesNotMatch(answer.payload, /body is invalid/, `${method} ${path}`);
   }
   assert.ok(tried > 8);
 });
