@@ -1,6 +1,7 @@
 /**
- * The one function that changes a cell: `apply(state, index, command)`. Deterministic (its only input is the log), fast
- * (nothing is copied, nothing idle is looked at) and total: a command that makes no sense is answered, never thrown.
+ * The reducer: `apply(state, index, command)` is the only function that changes a cell's state. It
+ * is deterministic, because the log is its only input. It is fast, because it copies nothing and
+ * skips idle runs. It is total: an invalid command gets an error reply and never throws.
  */
 import { assert, unreachable } from '../lib/assert.ts';
 import type { CellId, LogIndex } from '../lib/ids.ts';
@@ -35,8 +36,9 @@ export type { CellState } from './state/state.ts';
 
 /**
  * Applies the command of log entry `index` to `state`, in place.
- * @param index must rise from call to call: an entry applied twice is a bug, and ends the process.
- * @returns the answer for the proposer and what changed, in order.
+ * @param index Must increase with every call. Applying an entry twice is a bug and ends the
+ * process.
+ * @returns The reply for the proposer, and the resulting events in order.
  */
 export function apply(state: CellState, index: LogIndex, command: Command): Applied {
   return mayTakeLong(command)
@@ -46,14 +48,15 @@ export function apply(state: CellState, index: LogIndex, command: Command): Appl
 
 export type Long = Extract<Command, { type: 'submit' | 'submitPart' | 'rerun' }>;
 
-/** Is this a command that `applyInSlices` does in slices? All others are done in one. */
+/** Whether a command can be large enough to need `applyInSlices`. */
 export function mayTakeLong(command: Command): command is Long {
   return command.type === 'submit' || command.type === 'submitPart' || command.type === 'rerun';
 }
 
 /**
- * The same, in slices. Until the last one nothing of `state` changes, so that whatever reads, hashes or keeps it sees the
- * entry before; and nobody else may change it until then: entries are applied one after the other.
+ * Like `apply`, but yields between slices of work. `state` changes only in the last slice, so
+ * reads, hashes and snapshots taken until then see the previous entry. The caller must not apply
+ * another entry in the meantime.
  */
 export function* applyInSlices(
   state: CellState,
@@ -82,7 +85,8 @@ function applyPrepared(
       reply: refuse('CELL_CLOSED', `this cell is being taken in by ${movingTo}`),
       events: [],
     };
-  // What another cell has taken over stays as it was then.
+  // A cell that closed after a merge is frozen, because the merge target has already imported its
+  // state.
   if (state.closedFor !== '' && (movingTo !== '' || isRefusedWhenClosed(state, command))) {
     return {
       reply: refuse('CELL_CLOSED', `this cell was closed in favour of ${state.closedFor}`),
@@ -92,7 +96,7 @@ function applyPrepared(
   return applyOnce(state, command, () => applyFounded(state, index, command, prepared));
 }
 
-/** An entry without a command (noop, config) was applied. */
+/** Advances the applied index past an entry without a command (noop or config). */
 export function skip(state: CellState, index: LogIndex): void {
   assert(
     Number.isSafeInteger(index) && index > state.appliedIndex,
@@ -112,13 +116,18 @@ const refusedWhenClosed: ReadonlySet<Command['type']> = new Set([
   'close',
 ]);
 
-/** A cell that is about to be wiped must not acknowledge a row. */
+/**
+ * A closed cell is about to be wiped, so it must not acknowledge writes to replicated tables
+ * either.
+ */
 function isRefusedWhenClosed({ level }: CellState, { type }: Command): boolean {
   const writesRow = type === 'put' || type === 'nodeDrain' || type === 'queuePause';
   return refusedWhenClosed.has(type) || (writesRow && level >= TABLES_LEVEL);
 }
 
-/** What would begin something new. */
+/**
+ * Commands that would start new work, which is not allowed while the cell merges into another one.
+ */
 const refusedWhenMoving: ReadonlySet<Command['type']> = new Set([
   'submit',
   'submitPart',
@@ -254,7 +263,10 @@ function raise(state: CellState, level: number): Applied {
   return { reply: ok, events: [] };
 }
 
-/** Everything that is there is sent to the senior cell from here on. Its answer may not come: then all goes on. */
+/**
+ * Starts a merge into the cell `senior`. An empty id aborts the merge, and this cell resumes its
+ * work.
+ */
 function move(state: CellState, senior: CellId | ''): Applied {
   if (senior === state.cellId || senior.length > NAME_LENGTH_MAX || !senior.isWellFormed())
     return { reply: refuse('REQUEST_INVALID', 'a cell moves to another one'), events: [] };
@@ -262,7 +274,10 @@ function move(state: CellState, senior: CellId | ''): Applied {
   return { reply: ok, events: [{ type: 'rivals', at: state.now }] };
 }
 
-/** One-way. A cell in which a Submit was ever accepted has promised to keep it: another one has to have it first. */
+/**
+ * Closes this cell permanently. A cell that has accepted a run or a table row closes only after the
+ * merge target has imported all of its state.
+ */
 function close(
   state: CellState,
   { senior, upTo = 0, seniorNodes = [] }: Extract<Command, { type: 'close' }>,

@@ -1,6 +1,7 @@
 /**
- * A copy of a cell that nobody can lead any more becomes a cell of its own, which goes on where that one was. Whoever has the
- * vote there may be alive behind a cut: then both go on, and meet again later (PROTOCOL §7).
+ * Turns a copy of a cell that has lost its quorum into a new cell, its successor, which continues
+ * from the same state. The old voters may still be alive behind a partition. In that case both
+ * cells continue, and merge later. See docs/internals/merges.md.
  */
 import { assert } from '../lib/assert.ts';
 import type { CellId, LogIndex, NodeId } from '../lib/ids.ts';
@@ -16,17 +17,20 @@ export interface Succession {
   readonly cellId: CellId;
   /** The last entry that is known to be committed. */
   readonly agreed: LogIndex;
-  /** Nodes that could lead the old cell, without the one that has this copy. */
+  /** The nodes that could lead the old cell, except for the node that has this copy. */
   readonly absent: readonly NodeId[];
-  /** Runs that the old cell may go on with are left alone. */
+  /** Whether the successor leaves the existing runs to the old cell instead of running them. */
   readonly yields: boolean;
-  /** Level of the node that founds it, the only member. */
+  /** The level of the founding node, which is the only member. */
   readonly level: number;
-  /** The cell that imported the old one, and the nodes that could lead it. @default what the log's Close says */
+  /**
+   * The cell that imported the old one, and the nodes that could lead it.
+   * @default the target of the `close` command in the log
+   */
   readonly mergedInto?: { readonly cell: CellId; readonly absent: readonly NodeId[] };
 }
 
-/** Changes the copy in place; one entry more counts as applied. */
+/** Turns `state` into the successor cell, in place. The applied index advances by one. */
 export function succeed(state: CellState, succession: Succession): void {
   const { cellId: before, closedFor, kin } = state;
   assert(before !== '', 'only a founded cell has a successor');
@@ -41,7 +45,8 @@ export function succeed(state: CellState, succession: Succession): void {
   kin.movingTo = '';
   leapFences(state);
   passEvents(state, 0);
-  // The one that has the majority stays senior, unless it is gone.
+  // A successor that leaves the runs to the old cell must later merge into it. Otherwise the
+  // successor becomes the merge target.
   if (succession.yields) state.createdAt = state.now + 1;
   else kin.generation += 1;
   kin.rivals.set(before, {

@@ -1,18 +1,19 @@
-/** Times of a run that comes from another cell, whose leader has another clock. */
+/** Corrects the timestamps of an imported run for the clock difference between two cells. */
 import type { ModuleRecord, RunRecord, Writable } from '../state/state.ts';
 
-/** Less is what a parcel takes on its way, or clocks that people would call right. */
+/** Smaller offsets are transfer delay or normal clock skew, and are not corrected. */
 const CLOCKS_DIFFER_MS = 60_000;
 
 /**
- * Else a retry would wait for a time that is months away, and a run from a machine that believes in 1970 would be forgotten as
- * too old when it comes.
- * @param byMs by how much the time of this cell is ahead.
+ * Shifts the timestamps of an imported run to this cell's clock, and clears its retry delays.
+ * Otherwise a retry could wait for months, and a run from a node whose clock is at 1970 would
+ * expire on arrival.
+ * @param byMs How far this cell's clock is ahead of the source cell's.
  */
 export function takeTimes(run: RunRecord, byMs: number): void {
   for (const module of run.modules as readonly Writable<ModuleRecord>[]) module.notBefore = 0;
   if (Math.abs(byMs) < CLOCKS_DIFFER_MS) return;
-  // 0 says that it has not happened.
+  // A timestamp of 0 means that the event has not happened yet.
   const here = (at: number): number => (at === 0 ? 0 : Math.max(1, at + byMs));
   Object.assign(run, {
     submittedAt: here(run.submittedAt),

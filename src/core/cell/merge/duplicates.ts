@@ -1,6 +1,6 @@
 /**
- * Decides between duplicate runs, which two sides of a partition made of one request. The run that
- * got further continues, and the other one is cancelled (PROTOCOL §7).
+ * Decides between duplicate runs, which two sides of a partition created for one request. The run
+ * that got further continues, and the other one is cancelled. See docs/internals/merges.md.
  */
 import { mutant } from '../../lib/mutants.ts';
 import { cancelledFor, hasEffects } from '../state/accessors.ts';
@@ -12,7 +12,7 @@ import { hasGivenWay } from '../rules/duplicate-runs.ts';
 import type { CellEvent } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 
-/** A run of a lower rank gives way to its duplicate. A user's cancel applies to both. */
+/** The duplicate with the lower rank is cancelled. A user's cancel applies to both duplicates. */
 const ranks = {
   lost: 0,
   queued: 1,
@@ -23,7 +23,10 @@ const ranks = {
   succeeded: 6,
 } as const;
 
-/** @param duplicate tells which modules are effectful, because a finished run no longer does. */
+/**
+ * Ranks a run by its progress.
+ * @param duplicate Supplies the `effectful` flags, which a finished run no longer stores.
+ */
 function rankOf(state: CellState, run: RunRecord, duplicate: RunRecord): number {
   if (run.phase === 'succeeded') return ranks.succeeded;
   if (hasGivenWay(state, run)) return ranks.lost;
@@ -34,7 +37,10 @@ function rankOf(state: CellState, run: RunRecord, duplicate: RunRecord): number 
   return run.startedAt === 0 ? ranks.queued : ranks.started;
 }
 
-/** @param run has just been imported, or a merge has just made it succeed. It loses a tie. */
+/**
+ * Cancels the losers among a run and its duplicates.
+ * @param run Was just imported, or just succeeded through a merge. It loses a tie.
+ */
 export function settleDuplicates(state: CellState, run: RunRecord, events: CellEvent[]): void {
   for (const other of state.runs.values()) {
     if (other.requestKey !== run.requestKey || other === run) continue;
@@ -55,8 +61,8 @@ export function settleDuplicates(state: CellState, run: RunRecord, events: CellE
 }
 
 /**
- * After an interrupted merge, a run that has given way here is still live in the other cell. If it
- * was cancelled there, the cancel applies to the duplicate that continues.
+ * After an interrupted merge, a run that was cancelled here as a duplicate is still live in the
+ * other cell. If a user cancelled it there, the cancel applies to the duplicate that continues.
  */
 export function passOnCancel(
   state: CellState,

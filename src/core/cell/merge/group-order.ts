@@ -1,7 +1,7 @@
 /**
- * Orders the runs of a concurrency group after a merge (PROTOCOL §7). They take their turns in the
- * order of submission, whichever side accepted them. An older run that a newer one has overtaken is
- * cancelled, because it would overwrite newer work.
+ * Orders the runs of a concurrency group after a merge. They take their turns in the order of
+ * submission, whichever side accepted them. An older run that a newer one has overtaken is
+ * cancelled, because it would overwrite newer work. See docs/internals/merges.md.
  */
 import { mutant } from '../../lib/mutants.ts';
 import { cancelledFor, hasEffects } from '../state/accessors.ts';
@@ -64,7 +64,10 @@ function holdsTurn(run: RunRecord): boolean {
   return run.startedAt !== 0 && run.group?.runs.values().next().value === run;
 }
 
-/** Clocks decide only between runs that no single log has put in order. */
+/**
+ * Whether `run` was submitted before `other`. Timestamps are compared only if no single log has
+ * ordered the two runs.
+ */
 export function isOlder(state: CellState, run: RunRecord, other: RunRecord): boolean {
   const later = run.number > other.number ? run : other;
   if (!state.kin.homes.has(later.number)) return later !== run;

@@ -1,6 +1,7 @@
 /**
- * Takes in what another cell has, run by run (PROTOCOL §7). A run that is not known here comes whole. Of one that both have
- * the union is kept: what one side has finished is finished. So it does no harm to take in the same twice.
+ * Imports the state of another cell, one run at a time. An unknown run is added whole. If both
+ * cells have a run, their progress is combined: a module that finished on either side is finished.
+ * Importing the same data twice is therefore harmless. See docs/internals/merges.md.
  */
 import { isSkeinError } from '../../../errors.ts';
 import type { CellId, NodeId, RunNumber } from '../../lib/ids.ts';
@@ -57,35 +58,38 @@ import { mergeTables } from '../rules/table-rows.ts';
 import { readTables, tablesPlain } from '../tables/snapshot.ts';
 import { readWrites, rememberWrites, writesPlain } from '../state/writes.ts';
 
-/** From this level on, a rival that both cells know waits for the nodes that either of them waits for. */
+/**
+ * From this level on, when both cells track the same diverged cell, their lists of its absent nodes
+ * are combined.
+ */
 const UNITED_RIVALS_LEVEL = 5;
 
 type Adopt = Extract<Command, { type: 'adopt' }>;
 
-/** What comes first of another cell, before its runs. */
+/** The cluster-wide state of the source cell, which a merge sends before the runs. */
 export interface Household {
-  /** Nodes that could lead it. */
+  /** The nodes that could lead the source cell. */
   readonly absent: readonly NodeId[];
-  /** Whether it may execute what only one may. */
+  /** Whether the source cell may be running exclusive modules. */
   readonly exclusive: boolean;
-  /** What each request key has led to. */
+  /** The request keys of the source cell, with the run that each one created. */
   readonly requests: readonly ForeignRequest[];
-  /** Keys from before may have been forgotten. */
+  /** The source cell may have forgotten request keys created before this time, in wall-clock ms. */
   readonly requestHorizon: number;
   readonly nodeNames: readonly (readonly [NodeId, string])[];
   readonly drained: readonly NodeId[];
   readonly queuePaused: Pause | null;
-  /** Cells that it waits for itself: they have runs of it, too. */
+  /** The diverged cells that the source cell waits for. They have copies of its runs too. */
   readonly rivals: readonly Rival[];
 }
 
-/** Where the cell stands that sends a parcel. */
+/** The progress and clock of the source cell, sent with every merge chunk. */
 export interface Sender {
-  /** `eventPosition` */
+  /** The `eventPosition` of the source cell. */
   readonly position: number;
-  /** The time of its log, ms. */
+  /** The log time of the source cell, in ms. */
   readonly now: number;
-  /** When it parted from the cell that it was before, by that time; 0 if it never did. */
+  /** The log time at which the source cell split from its predecessor, or 0 if it never did. */
   readonly partedAt: number;
   /** The level of the sending cell. Versions before `TABLES_LEVEL` do not send it, and ignore it. */
   readonly level: number;
@@ -121,19 +125,23 @@ export function householdPlain(sender: Sender, household: Household): Plain {
 }
 
 /**
- * @param homes all that lead to it, its id first.
- * @param plain the section of the run, as a snapshot has it.
+ * Encodes one run as a merge chunk.
+ * @param homes All origins of the run, starting with the one that determines its id.
+ * @param plain The run's snapshot section.
  */
 export function runParcel(sender: Sender, homes: readonly Home[], plain: Plain): Plain {
   return ['run', senderPlain(sender), homes.map(({ cell, number }) => [cell, number]), plain];
 }
 
-/** The replicated tables, and the writes that a client may still resend to the other cell. */
+/**
+ * Encodes the replicated tables as a merge chunk, with the replies to writes that a client may
+ * still resend.
+ */
 export function tablesParcel(sender: Sender, { tables, writes }: CellState): Plain {
   return ['tables', senderPlain(sender), tablesPlain(tables), writesPlain(writes)];
 }
 
-/** One parcel, in as many entries as it takes. */
+/** Stores one part of a merge chunk, and imports the chunk when its last part arrives. */
 export function adopt(state: CellState, command: Adopt): Applied {
   const { cell, key, part, parts, bytes } = command;
   const submit = {
@@ -161,7 +169,7 @@ export function adopt(state: CellState, command: Adopt): Applied {
   return { reply: ok, events };
 }
 
-/** All that may be wrong with it is seen before anything changes. */
+/** Imports a complete merge chunk. The chunk is fully validated before the state changes. */
 function unpack(state: CellState, cell: CellId, reader: PlainReader, events: CellEvent[]): void {
   const what = reader.text();
   const sender = readSender(new PlainReader(reader.list(), 'sender'));
@@ -186,7 +194,10 @@ function unpack(state: CellState, cell: CellId, reader: PlainReader, events: Cel
   } else throw damaged(`${what} is not known`);
 }
 
-/** A cell without tables sends its drains and its pause in the merge header, and knows nothing of deletions. */
+/**
+ * A cell without tables sends its drains and its pause in the merge header, and does not record
+ * deletions.
+ */
 function takeLegacyFlags(
   state: CellState,
   sender: Sender,
@@ -204,7 +215,7 @@ function takeLegacyFlags(
   events.push(...queuePause(state, command).events);
 }
 
-/** Sequences of events stay whole numbers. */
+/** Keeps event sequence numbers within the range of safe integers. */
 const POSITION_MAX = 2 ** 32;
 
 function readSender(reader: PlainReader): Sender {
@@ -218,7 +229,10 @@ function readSender(reader: PlainReader): Sender {
   return sender;
 }
 
-/** A pause from before the parting is known here, and may have been ended since. */
+/**
+ * Whether a pause began after the partition. An older one is already known here, and may have been
+ * lifted since.
+ */
 function isNews(state: CellState, sender: Sender, pause: Pause | null): pause is Pause {
   return pause !== null && pause.at > (sender.partedAt || partedAt(state));
 }
@@ -261,9 +275,9 @@ function takeHousehold(
   events: CellEvent[],
 ): void {
   const known = state.kin.rivals.get(cell);
-  // A session may be from before the cut, and its node lead that cell now.
+  // A session may predate the partition, so its node could be leading the other cell by now.
   const awaited = new Set(absentNodes(state));
-  // It may have what this cell has, too.
+  // The source cell may have copies of this cell's runs if the two share a history.
   const names = namesOf(state);
   const isRelated = names.has(cell) || requests.some((request) => names.has(request.cell));
   const isAbsent = (node: NodeId): boolean => awaited.has(node) || !state.sessionOfNode.has(node);
@@ -276,7 +290,8 @@ function takeHousehold(
       absent: [...new Set([...(known?.absent ?? []), ...gone])],
       vouched: new Map(),
       exclusive: known?.exclusive === true || (exclusive && isRelated),
-      // It gives its runs to nobody meanwhile, and nor does this cell: it may take them back.
+      // Neither cell claims the imported runs during the merge, because the source cell resumes
+      // them if it is aborted.
       yields: known?.yields ?? true,
       over: false,
     }),
@@ -300,7 +315,8 @@ function takeHousehold(
     isTwinKey(state, key) ? 'twins' : 'keys',
   );
   rememberForeignKeys(state, keys, requestHorizon);
-  // A cell of level 3 took such a key for that of a run, and may have gone on with it.
+  // A level-3 cell mistakes a duplicate's marker key for a request key, and may have continued that
+  // run.
   rememberTwins(
     state,
     twins.filter(({ isKept }) => !isKept),
@@ -309,12 +325,18 @@ function takeHousehold(
     if (!state.nodeNames.has(node)) state.nodeNames.set(node, name);
 }
 
-/** Of its own past, and of those that it waits for, this cell knows best. */
+/**
+ * Whether a cell is new to this one: not this cell, a predecessor or a known diverged cell. For
+ * those, local knowledge wins.
+ */
 function isUnknown({ cellId, kin }: CellState, cell: CellId): boolean {
   return cell !== cellId && !kin.rivals.has(cell) && kin.former.every(({ id }) => id !== cell);
 }
 
-/** A run that ended there and was removed: what only one may execute was done there, or is not wanted any more. */
+/**
+ * Cancels a run that finished in the source cell and was removed there, if it still has open
+ * effectful modules. They either ran there or are no longer wanted.
+ */
 function endForgotten(state: CellState, request: ForeignRequest, events: CellEvent[]): void {
   const own = state.runs.get(numberOf(state, request) ?? 0);
   if (own === undefined || isRunFinal(own.phase)) return;
@@ -356,11 +378,15 @@ function takeRun(
   }
   state.established = true;
 
-  /** By its id it is found here, too, whoever was called so; by another name only where nobody is. */
+  /**
+   * Whether an origin may point to the imported run. The primary origin always does; an alias only
+   * if no other run uses it.
+   */
   function isFree(one: Home): boolean {
     const other = numberOf(state, one);
     if (one === home || other === undefined) return true;
-    // That entry was something else here.
+    // In this cell, the same log entry may have held another command, so check that no run or
+    // request key uses the number.
     return (
       !state.runs.has(other) && [...state.requests.values()].every((entry) => entry.run !== other)
     );
@@ -368,8 +394,9 @@ function takeRun(
 }
 
 /**
- * The number of the same run here, also of one that has been forgotten. Behind what the two cells have agreed on, one id may
- * have been given to two runs: they have different request keys.
+ * Returns the local number of an imported run that this cell has or once had. After their last
+ * common entry, two cells may have given one id to different runs, so the request keys must match
+ * too.
  */
 function knownAs(
   state: CellState,

@@ -34,7 +34,10 @@ export function importLegacyRun(
   events.push({ type: 'runAdopted', run: run.number });
 }
 
-/** @param before what its request key had led to here. */
+/**
+ * Resumes an imported live run, or cancels it as a duplicate.
+ * @param before The run that its request key already pointed to in this cell.
+ */
 function goOn(
   state: CellState,
   run: RunRecord,
@@ -42,13 +45,16 @@ function goOn(
   events: CellEvent[],
 ): void {
   announceLiveRun(state, run, events);
-  // Its client asked here, too, when nobody answered there.
+  // The client resubmitted the request to this cell when the other cell did not respond.
   if (before !== undefined && before.phase !== 'failed')
     endNow(state, run, sentence('duplicate', { run: before.shortId }), events);
   else maybeEndRun(state, run, events);
 }
 
-/** @param pause set if the other cell paused the run during the partition. */
+/**
+ * Merges two records of the same run.
+ * @param pause Set if the other cell paused the run during the partition.
+ */
 export function mergeLegacyRun(
   state: CellState,
   homes: readonly Home[],
@@ -72,13 +78,17 @@ export function mergeLegacyRun(
   events.push({ type: 'runAdopted', run });
 }
 
-/** @param other the same run as another cell has it; nothing refers to it. */
+/**
+ * Adds the other cell's results and cancel to a run.
+ * @param other The other cell's record of the run, which is not part of the state.
+ */
 function unite(state: CellState, own: RunRecord, other: RunRecord, events: CellEvent[]): void {
   if (isRunFinal(own.phase)) return sayTwice(state, own, other);
   takeResults(state, own, other, events);
   const reason =
     hasGivenWay(state, other) && isPreferred(state, own) ? undefined : cancelledFor(other);
-  // Somebody said so, and nobody has taken it back. A second cancel would end what cleans up.
+  // A cancel on either side stands, but is applied only once, because a second cancel would stop
+  // the clean-up.
   if (reason !== undefined && !isRunFinal(own.phase) && cancelledFor(own) === undefined) {
     cancelRun(state, own, reason, events);
     takeResults(state, own, other, events);
@@ -91,7 +101,7 @@ function sayTwice(state: CellState, own: RunRecord, other: RunRecord): void {
     for (const [module, theirs] of pairs(own, other, template)) sayOneTwice(state, module, theirs);
 }
 
-/** Without cleaning up. */
+/** Cancels a run at once, skipping its clean-up modules. */
 export function endNow(
   state: CellState,
   run: RunRecord,

@@ -1,18 +1,25 @@
-/** Which of two cells is senior (PROTOCOL §7): static facts and a total order, so that the answer never flaps. */
+/**
+ * The facts that decide which of two cells is the merge target. They are static and totally
+ * ordered, so the decision never flaps. See docs/internals/merges.md.
+ */
 import type { CellId } from '../../lib/ids.ts';
 
 export interface CellRank {
   readonly id: CellId;
   readonly createdAt: number;
-  /** Was a Submit ever accepted in it? */
+  /** Whether the cell has ever accepted a run or a table row. */
   readonly established: boolean;
-  /** How often it went on without those who had the vote. @default never */
+  /**
+   * How many times the cell has continued without its former quorum.
+   * @default 0
+   */
   readonly generation?: number;
 }
 
 /**
- * `established` first, then the higher generation, so that who comes back joins those who went on; then the earlier one, then
- * the lower id. False for one and the same cell.
+ * Whether `b` should merge into `a`. An established cell wins first. Next comes the higher
+ * generation, so that returning nodes join the side that continued; then the older cell; then the
+ * lower id. Returns false if both are the same cell.
  */
 export function isSenior(a: CellRank, b: CellRank): boolean {
   if (a.established !== b.established) return a.established;

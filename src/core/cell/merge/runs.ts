@@ -1,6 +1,6 @@
 /**
- * Merges one run of another cell into this one (PROTOCOL §7). Merging the same run twice changes
- * nothing the second time. Cells below `TABLES_LEVEL` follow the rules in `legacy-runs.ts` instead.
+ * Merges one run of another cell into this cell. Merging the same run again changes nothing. Cells
+ * below `TABLES_LEVEL` follow the rules in `legacy-runs.ts` instead. See docs/internals/merges.md.
  */
 import { cancelledFor } from '../state/accessors.ts';
 import { forgetResultsOf } from '../rules/cache.ts';
@@ -26,7 +26,10 @@ import { passOnCancel, settleDuplicates } from './duplicates.ts';
 import { cancelOvertaken, placeInGroup } from './group-order.ts';
 import { keepHistory, keepResult, resultOf } from '../rules/foreign-results.ts';
 
-/** Adds a run that this cell does not have. @param cancelled why it was cancelled here, if it was. */
+/**
+ * Adds a run that this cell does not have.
+ * @param cancelled The reason, if this cell had cancelled the run.
+ */
 export function importRun(
   state: CellState,
   homes: readonly Home[],
@@ -51,7 +54,10 @@ export function importRun(
   events.push({ type: 'runAdopted', run: run.number });
 }
 
-/** Tells the planner of an imported run, and reserves its executions for the nodes that bring them. */
+/**
+ * Emits the events that announce an imported run to the planner, and reserves its running modules
+ * for the nodes that are running them.
+ */
 export function announceLiveRun(state: CellState, run: RunRecord, events: CellEvent[]): void {
   for (const module of run.modules) if (isUnderWay(module)) awaitCarrier(state, module);
   events.push({ type: 'runSubmitted', run: run.number, runId: run.runId, at: state.now });
@@ -59,7 +65,10 @@ export function announceLiveRun(state: CellState, run: RunRecord, events: CellEv
     if (!isFinal(module.phase) && module.waitingOn === 0) events.push(moduleEvent(state, module));
 }
 
-/** Merges two records of the same run. @param other the other cell's record; nothing refers to it. */
+/**
+ * Merges two records of the same run.
+ * @param other The other cell's record, which is not part of the state.
+ */
 export function mergeRun(
   state: CellState,
   homes: readonly Home[],
@@ -84,13 +93,19 @@ export function mergeRun(
   events.push({ type: 'runAdopted', run: run.number });
 }
 
-/** The run was cancelled here before it started, so it has not cleaned up what it did there. */
+/**
+ * Whether the run was cancelled here before it started, but did start in the other cell and so
+ * still has to clean up.
+ */
 function owesCleanUp(state: CellState, own: RunRecord, other: RunRecord): boolean {
   if (own.phase !== 'cancelled' || own.startedAt !== 0 || hasGivenWay(state, own)) return false;
   return other.flow !== null && other.startedAt !== 0;
 }
 
-/** The run succeeded there, which leaves nothing to run or to cancel. It keeps its id and number. */
+/**
+ * Replaces the local record with the other cell's, in which the run succeeded. The run keeps its id
+ * and number.
+ */
 function replace(state: CellState, own: RunRecord, other: RunRecord, events: CellEvent[]): void {
   const before = own.modules.map(({ phase }) => phase);
   if (!isRunFinal(own.phase)) {
@@ -122,7 +137,10 @@ function replace(state: CellState, own: RunRecord, other: RunRecord, events: Cel
   }
 }
 
-/** Continues with this cell's record, and adds to it what happened there. */
+/**
+ * Keeps this cell's record of a run, and adds the results, cancel and pauses from the other cell's
+ * record.
+ */
 function combine(state: CellState, own: RunRecord, other: RunRecord, events: CellEvent[]): void {
   if (own.startedAt === 0 && other.startedAt !== 0) {
     const writable = editRun(state, own);

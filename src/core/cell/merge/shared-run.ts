@@ -1,6 +1,7 @@
 /**
- * One run that two cells have gone on with. What one has finished is finished, if it was made of the same: then its result is
- * as good as one that comes late from a node that was cut off.
+ * Combines the progress of a run that continued in two cells. A module that finished in the other
+ * cell counts here if it had the same inputs, just like a late result from a node that was
+ * unreachable.
  */
 import { jsonText } from '../../lib/json-text.ts';
 import type { NodeId } from '../../lib/ids.ts';
@@ -58,7 +59,10 @@ export function takeResults(
   }
 }
 
-/** A module with `foreach` gets the items that it had there, though its list is not known here yet. */
+/**
+ * Gives a `foreach` module the items that it had in the other cell, even if its list is not known
+ * here yet.
+ */
 function takeItems(
   state: CellState,
   template: ModuleRecord,
@@ -79,7 +83,10 @@ function takeItems(
   }
 }
 
-/** Results for another list must not fill in for these items, unless they are effectful and cannot be repeated. */
+/**
+ * Whether the local items must run because the other cell's results are for a different list.
+ * Effectful items are exempt, since they cannot be repeated.
+ */
 function mustRunOwnItems(state: CellState, template: ModuleRecord, other: RunRecord): boolean {
   const isExpanded = template.run.expansions.has(template.index);
   return isExpanded && !specOf(template).effectful && hasOtherList(state, template, other);
@@ -101,8 +108,8 @@ function hasOtherList(state: CellState, template: ModuleRecord, other: RunRecord
 }
 
 /**
- * Effectful modules that have begun there and not ended here, and all that they need: they are not executed again, whatever they were
- * made of.
+ * Returns the effectful modules that started in the other cell and are still open here, with all
+ * their dependencies. These must not run again, even if their inputs differed.
  */
 function settledThere(
   own: RunRecord,
@@ -128,7 +135,9 @@ function hasEnded({ phase }: ModuleRecord): boolean {
   return phase === 'succeeded' || phase === 'failed';
 }
 
-/** A module on both sides, or the items of one. */
+/**
+ * Yields the matching records of a module in both runs, or those of its items if it has `foreach`.
+ */
 export function* pairs(
   own: RunRecord,
   other: RunRecord,
@@ -136,7 +145,7 @@ export function* pairs(
 ): Generator<readonly [ModuleRecord, ModuleRecord]> {
   const ours = own.expansions.get(template);
   const theirs = other.expansions.get(template);
-  // One with `foreach` and no items was not executed.
+  // A `foreach` module without items never ran, so it has nothing to pair.
   if (
     ours === undefined &&
     theirs === undefined &&
@@ -205,7 +214,10 @@ function take(
   endModule(state, module, theirs.phase, note, events);
 }
 
-/** Its node may bring the execution along (`carried-claims.ts`), unless this cell has given the module to anybody since. */
+/**
+ * Reserves a module for the node that is running it in the other cell, unless this cell has claimed
+ * the module since. See `carried-claims.ts`.
+ */
 function takeClaim(
   state: CellState,
   module: ModuleRecord,
@@ -222,7 +234,10 @@ function takeClaim(
 
 const elsewhere = sentence('ranElsewhere');
 
-/** Both did the work: the first result that was recorded here counts. */
+/**
+ * Notes that a module succeeded on both sides of a partition. The result recorded in this cell
+ * stands.
+ */
 export function sayOneTwice(state: CellState, module: ModuleRecord, theirs: ModuleRecord): void {
   if (module.phase !== 'succeeded' || theirs.phase !== 'succeeded') return;
   if (theirs.nodeId === module.nodeId && theirs.acceptedFence === module.acceptedFence) return;

@@ -1,4 +1,7 @@
-/** What becomes of a module whose claim ended without a success. All of these expect the claim to be dropped already. */
+/**
+ * Handles a module whose claim ended without success. Every function here expects that the claim
+ * has already been dropped.
+ */
 import type { Fence, NodeId } from '../../lib/ids.ts';
 import { sizeText } from '../../lib/size-text.ts';
 import { specOf } from '../state/accessors.ts';
@@ -27,7 +30,10 @@ import type { CellState, ModuleRecord } from '../state/state.ts';
 import type { CellEvent, EarlierExecution, Outcome } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 
-/** It was stopped, and what it came to does not count: what it printed is kept, once, if it printed anything. */
+/**
+ * Keeps the log of an execution whose result does not count. Does nothing if the log is empty or
+ * already stored.
+ */
 export function keepPrinted(
   state: CellState,
   module: ModuleRecord,
@@ -48,7 +54,10 @@ export function keepPrinted(
   });
 }
 
-/** An execution that was believed to be lost with its node has failed there, and another one may be under way: what it printed is not lost. */
+/**
+ * Keeps the log of an execution that was presumed lost with its node but later reported a failure.
+ * A newer execution may be running.
+ */
 export function keepLatePrinted(
   state: CellState,
   module: ModuleRecord,
@@ -63,7 +72,10 @@ function isLost({ code }: EarlierExecution): boolean {
   return code === '';
 }
 
-/** Handed back: ready again at once, nothing counted. @param outcome what its node said. */
+/**
+ * Requeues a module at once, without counting an attempt or a loss.
+ * @param outcome The outcome that its node reported, if any.
+ */
 export function returnClaim(
   state: CellState,
   module: ModuleRecord,
@@ -85,13 +97,19 @@ function readyAgain(
   events.push(moduleEvent(state, module));
 }
 
-/** The worker had no room: ready again, but not at once, or an idle leader and a busy worker would pass it to and fro. */
+/**
+ * Requeues a module that its node had no capacity for. A short delay keeps an idle leader and a
+ * busy worker from passing it back and forth.
+ */
 export function declineClaim(state: CellState, module: ModuleRecord, events: CellEvent[]): void {
   editModule(state, module).notBefore = state.now + DECLINED_WAIT_MS;
   returnClaim(state, module, sentence('declined'), events);
 }
 
-/** An input was nowhere to be had, or what it left was lost before it was recorded. Not its fault; but not for ever. */
+/**
+ * Requeues a module whose input could not be fetched, or whose output was lost before it was
+ * recorded. This does not count as an attempt until it has happened `INPUTS_MISSED_MAX` times.
+ */
 export function missedInput(
   state: CellState,
   module: ModuleRecord,
@@ -111,8 +129,9 @@ export function missedInput(
 }
 
 /**
- * The node was lost under it: not an attempt, but after LOSSES_MAX of them the module fails with POISON, or one module
- * that kills its host walks through the flock.
+ * Requeues a module whose node was lost, without counting an attempt. After `LOSSES_MAX` losses the
+ * module fails with POISON; otherwise a module that crashes its node could take down every node in
+ * turn.
  */
 export function loseClaim(
   state: CellState,
@@ -141,7 +160,7 @@ export function loseClaim(
   maybeEndRun(state, module.run, events);
 }
 
-/** The execution under the last fence turns out to be alive, so its loss was none. */
+/** Undoes the loss counted for the last claim, because its execution turned out to be alive. */
 export function takeBackLoss(state: CellState, module: ModuleRecord): void {
   if (module.lostFence === 0 || module.lostFence !== module.fence) return;
   const writable = editModule(state, module);
@@ -150,7 +169,10 @@ export function takeBackLoss(state: CellState, module: ModuleRecord): void {
   writable.lostFence = 0;
 }
 
-/** One attempt ended badly: another one after a wait, or the module fails for good. `last` = no further attempt. */
+/**
+ * Counts a failed attempt, and either schedules a retry or fails the module.
+ * @param last Forbids a retry.
+ */
 export function failAttempt(
   state: CellState,
   module: ModuleRecord,
@@ -169,7 +191,7 @@ export function failAttempt(
   const isOver = last || module.failures >= retry.attempts;
   if (isOver || !isWorthRetry(retry, outcome)) {
     writable.acceptedFence = fence;
-    // Looked at by people only: no copy of them is counted.
+    // The files of a failed module are only for inspection, so no second copy is required.
     if (outcome.files !== undefined) writable.holders = [module.nodeId as NodeId];
     const note = isOver ? code : sentence('retryExcluded', { code });
     endModule(state, module, 'failed', note, events);

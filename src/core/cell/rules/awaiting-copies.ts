@@ -1,6 +1,7 @@
 /**
- * Claims whose execution has ended well and whose result waits for copies of its files. They stay, with their fence and
- * their session, but hold no room, no seats and no place in their run any more: copying needs none of these.
+ * Handles claims whose execution succeeded and whose result is waiting for its files to be
+ * replicated. Such a claim keeps its fence and session. It releases its CPU, memory, permits and
+ * share of the run's parallelism, since copying needs none of them.
  */
 import type { Fence } from '../../lib/ids.ts';
 import { ITEMS_PER_ENTRY_MAX } from '../spec/limits.ts';
@@ -11,8 +12,9 @@ import type { CellState, SessionRecord } from '../state/state.ts';
 import type { CellEvent, Command } from '../spec/types.ts';
 
 /**
- * Those of these claims that can give back what they hold: of as many slots as the node has. So it works on while what it
- * did before is copied; a network that is slower than the work holds it up, and not a disk full of what only this node has.
+ * Returns the claims among `fences` that may release their resources while their files are copied.
+ * Together they may cover at most the node's CPU slots. The node thus keeps working during copies,
+ * but a slow network throttles it before its disk fills with unreplicated files.
  */
 export function freeable(
   state: CellState,

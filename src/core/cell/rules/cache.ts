@@ -1,7 +1,8 @@
 /**
- * Results that stand for executions: a module with `cache` whose work was done before, in whatever run of this cell, ends
- * without being executed. The key is a hash of all that the work can depend on. It is kept with the record of the result,
- * so a result is found as long as the run that has it is remembered; whoever takes it over has the key from then on.
+ * Result caching. A module with `cache` succeeds without running if any run in this cell has
+ * already done the same work. The cache key is a hash of everything that the work can depend on. It
+ * is stored with the module's result, so an entry lasts as long as its run is retained. On a cache
+ * hit, the key moves to the module that reused the result.
  */
 import { Hasher } from '../../lib/hash.ts';
 import { jsonText } from '../../lib/json-text.ts';
@@ -18,7 +19,7 @@ import type { CellState, ModuleRecord, RunRecord, SessionRecord } from '../state
 import type { Capabilities, ClaimItem, ModuleSpec, RunSpec } from '../spec/types.ts';
 import { kindOf, scriptOf } from '../../../records/actions.ts';
 
-/** Whether a result of such a module may stand for another execution, or another's for this one. */
+/** Whether a module has result caching enabled. */
 export function isCached({ cache }: ModuleSpec): boolean {
   return cache === true;
 }
@@ -26,7 +27,9 @@ export function isCached({ cache }: ModuleSpec): boolean {
 const workDigests = new WeakMap<RunSpec, Map<number, readonly number[]>>();
 const paramsDigests = new WeakMap<RunSpec['params'], readonly number[]>();
 
-/** Of what all executions of a module have in common, whichever item it is and on whatever inputs. */
+/**
+ * Returns the digest of the parts of a cache key that do not depend on the module's item or inputs.
+ */
 function workDigest(spec: RunSpec, template: number): readonly number[] {
   const known = workDigests.get(spec)?.get(template);
   if (known !== undefined) return known;
@@ -46,7 +49,10 @@ function workDigest(spec: RunSpec, template: number): readonly number[] {
   return digest;
 }
 
-/** Most modules of a run are shown the same ones. */
+/**
+ * Returns the digest of the parameters. It is memoised, because most modules of a run see the same
+ * parameters.
+ */
 function paramsDigest(params: RunSpec['params']): readonly number[] {
   const known = paramsDigests.get(params);
   if (known !== undefined) return known;
@@ -55,7 +61,10 @@ function paramsDigest(params: RunSpec['params']): readonly number[] {
   return digest;
 }
 
-/** What a node is to a module: programs behave alike where this is equal. */
+/**
+ * Describes a node's OS, architecture and required tool versions. Programs are assumed to behave
+ * the same on nodes with the same description.
+ */
 function platformText({ os, arch, tools }: Capabilities, { requires }: Requirement): string {
   const versions = Object.keys(requires.tools)
     .sort()
@@ -63,7 +72,10 @@ function platformText({ os, arch, tools }: Capabilities, { requires }: Requireme
   return `${os}/${arch}${versions.join('')}`;
 }
 
-/** A need is known to a module by its name, not by its place. */
+/**
+ * Describes a module's inputs and outputs for the cache key. Dependencies are identified by name
+ * rather than by position.
+ */
 function filesText(spec: RunSpec, { files }: ModuleSpec): string {
   if (files === undefined) return '';
   const inputs = files.inputs.map((input) => [
@@ -80,7 +92,10 @@ function filesText(spec: RunSpec, { files }: ModuleSpec): string {
   ]);
 }
 
-/** Whether the place of an item in its list is a part of its work: one that never asks for it may take the result of an equal one that stood elsewhere. */
+/**
+ * Whether an item's index in its list may affect its work. If not, the item can reuse the result of
+ * an equal item at another index.
+ */
 export function seesItsPlace({ action, env }: ModuleSpec): boolean {
   const script = scriptOf(action);
   if (script === undefined) return true;
@@ -89,7 +104,10 @@ export function seesItsPlace({ action, env }: ModuleSpec): boolean {
   );
 }
 
-/** 32 hex digits; '' while a need has not succeeded. */
+/**
+ * Returns a module's cache key on a platform as 32 hex digits, or '' while a dependency has not
+ * succeeded.
+ */
 function keyOn(state: CellState, module: ModuleRecord, platform: string): string {
   const inputsHash = inputsHashOfModule(state, module);
   if (inputsHash === '') return '';
@@ -102,7 +120,9 @@ function keyOn(state: CellState, module: ModuleRecord, platform: string): string
     .hex();
 }
 
-/** The module whose result this one would come to on that node, or undefined. */
+/**
+ * Returns the module whose cached result `module` could reuse on this session's node, or undefined.
+ */
 export function cachedFor(
   state: CellState,
   module: ModuleRecord,
@@ -113,8 +133,9 @@ export function cachedFor(
 }
 
 /**
- * After it succeeded: its result may stand for others. Not when its node is gone: nobody knows any more what it was. Nor
- * while what it took is made again: that may come to something else, on which it was not executed.
+ * Adds a succeeded module's result to the cache. It is skipped if the node has left, because its
+ * platform is then unknown. It is also skipped while an input is being rebuilt, because the new
+ * input may differ from the one that was used.
  */
 export function rememberResult(state: CellState, module: ModuleRecord): void {
   const own = specOf(module);
@@ -124,7 +145,7 @@ export function rememberResult(state: CellState, module: ModuleRecord): void {
   if (key !== '') giveKey(state, module, key);
 }
 
-/** From whoever has it now. */
+/** Points a cache key at `module`, and removes it from the module that had it before. */
 export function giveKey(state: CellState, module: ModuleRecord, key: string): void {
   const before = state.cache.get(key);
   if (before !== undefined) editModule(state, before).cacheKey = '';
@@ -132,19 +153,22 @@ export function giveKey(state: CellState, module: ModuleRecord, key: string): vo
   state.cache.set(key, module);
 }
 
-/** Its result is no longer there, or not whole. */
+/** Removes a module's result from the cache, because it was lost or truncated. */
 export function forgetResult(state: CellState, module: ModuleRecord): void {
   if (module.cacheKey === '') return;
   state.cache.delete(module.cacheKey);
   editModule(state, module).cacheKey = '';
 }
 
-/** The run is removed. */
+/** Removes all results of a run from the cache, when the run is removed. */
 export function forgetResultsOf(state: CellState, { modules }: RunRecord): void {
   for (const { cacheKey } of modules) if (cacheKey !== '') state.cache.delete(cacheKey);
 }
 
-/** Which of these modules need not be executed: those that some open session would find the result of. */
+/**
+ * Returns the modules that need not run, because they have a cache hit on the platform of some open
+ * session.
+ */
 export function reusable(state: CellState, modules: Iterable<ModuleRecord>): ClaimItem[] {
   const found: ClaimItem[] = [];
   if (state.cache.size === 0) return found;
@@ -164,7 +188,7 @@ export function reusable(state: CellState, modules: Iterable<ModuleRecord>): Cla
   return found;
 }
 
-/** One session of each kind of node that could execute it. */
+/** Returns one session for each distinct platform that could run the module. */
 function platformsFor(state: CellState, { requirement }: ModuleRecord): Map<string, SessionRecord> {
   const sessions = new Map<string, SessionRecord>();
   for (const session of state.sessions.values()) {

@@ -1,6 +1,7 @@
 /**
- * Claims that a node brings along from a cell that was taken in (PROTOCOL §7). Its runs have other numbers here, so the node asks
- * where they are; then it names them in its session, as every node does that comes back.
+ * Handles executions that a node carries over from a cell that was merged into this one. The runs
+ * have different numbers here, so the node first requests the new numbers. It then lists the claims
+ * when it opens its session, like any reconnecting node. See docs/internals/merges.md.
  */
 import type { Fence, NodeId } from '../../lib/ids.ts';
 import { findRun, specOf } from '../state/accessors.ts';
@@ -12,7 +13,10 @@ import { isFinal, type CellState, type ModuleRecord, type RunRecord } from '../s
 import type { RunningClaim } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 
-/** From the last word of a cell until its nodes have sessions here; it takes half a second where all is well. */
+/**
+ * How long an imported execution is reserved for its node to open a session here. That normally
+ * takes half a second.
+ */
 const CARRIED_WAIT_MS = 5000;
 
 export interface CarriedClaim {
@@ -24,7 +28,7 @@ export interface PlacedClaim extends RunningClaim {
   readonly generation: number;
 }
 
-/** Those that may go on, as they are called here. */
+/** Returns the carried claims that may continue, with their run and module numbers in this cell. */
 export function placeClaims(
   state: CellState,
   node: NodeId,
@@ -44,36 +48,48 @@ export function placeClaims(
   return placed;
 }
 
-/** Of two runs of a group that were under way in two clusters, the later one stops. */
+/**
+ * Whether a run's carried executions may continue. If two runs of a concurrency group started on
+ * different sides, the later one stops.
+ */
 function mayGoOn(state: CellState, run: RunRecord): boolean {
   return run.shared && aheadOf(state, run) === undefined;
 }
 
-/** It was claimed, nobody has heard of the end of that execution, and nobody has claimed it since. */
+/**
+ * Whether a module's last claim has no session, but has neither reported a result nor been replaced
+ * by a new claim.
+ */
 export function isLeftOpen({ phase, session, fence, countedFence }: ModuleRecord): boolean {
   return !isFinal(phase) && session === 0 && fence !== 0 && fence !== countedFence;
 }
 
-/** It was under way when its cell last told of it. */
+/** Whether an imported module was still running when its source cell sent the run. */
 export function isUnderWay(module: ModuleRecord): boolean {
   return isLeftOpen(module) && module.lostFence !== module.fence;
 }
 
-/** Nobody else is given it until its node has had the time to come over. */
+/**
+ * Delays new claims of a module until the node that is running it has had time to join this cell.
+ */
 export function awaitCarrier(state: CellState, module: ModuleRecord): void {
   const writable = editModule(state, module);
   writable.notBefore = state.now + CARRIED_WAIT_MS;
   writable.note = sentence('awaitingMergedNode');
 }
 
-/** Whether its last claim can live again: nobody has its seats, nor has a claim of another cell the same fence. */
+/**
+ * Whether a module's last claim can be reinstated: its limits have free permits, and no claim from
+ * another cell has the same fence.
+ */
 export function mayTake(state: CellState, module: ModuleRecord): boolean {
   const { limits } = modulePolicy(specOf(module));
   return limits.every((limit) => hasFreeSeat(state, limit)) && !isFenceTaken(state, module.fence);
 }
 
 function isFenceTaken({ kin, sessions, ending }: CellState, fence: Fence): boolean {
-  // Runs of other cells have homes; within one history no fence is given twice.
+  // Fences are unique within one cell's history, so only a cell that has merged or has a
+  // predecessor can have a collision.
   if (kin.homes.size === 0 && kin.former.length === 0) return false;
   return ending.has(fence) || [...sessions.values()].some(({ claims }) => claims.has(fence));
 }

@@ -1,6 +1,7 @@
 /**
- * Checkpoints: what an execution has got so far, for the one that follows when its node is lost or its attempt fails. One
- * is kept for each module, the newest that was heard of; nothing is decided by it, so a lost one costs time only.
+ * Checkpoints save an execution's progress, so that the next execution can resume after a node loss
+ * or a failed attempt. Only the most recently reported checkpoint of a module is kept. No decision
+ * depends on it, so losing one only costs time.
  */
 import { mutant } from '../../lib/mutants.ts';
 import { PlainReader, type Plain } from '../../lib/plain.ts';
@@ -13,7 +14,10 @@ import { ok, type Applied } from '../spec/reply.ts';
 import { moduleAt, type CellState, type Checkpoint, type ModuleRecord } from '../state/state.ts';
 import type { Command, FilesRef } from '../spec/types.ts';
 
-/** From an execution that is not the module's any more it is not taken: the next one may have come further. */
+/**
+ * Records a checkpoint. One from a superseded execution is ignored, because the current execution
+ * may be further ahead.
+ */
 export function checkpoint(
   state: CellState,
   { claim, inputsHash, files }: Extract<Command, { type: 'checkpoint' }>,
@@ -30,7 +34,10 @@ export function checkpoint(
   return { reply: ok, events: [{ type: 'checkpointed', run: claim.run, module: claim.module }] };
 }
 
-/** What an execution that begins now goes on with, or null: what it takes may have been made again, and be something else. */
+/**
+ * Returns the checkpoint that a new execution should resume from. Returns null if there is none, or
+ * if the module's inputs have changed since it was saved.
+ */
 export function checkpointFor(state: CellState, module: ModuleRecord): FilesRef | null {
   const { checkpoint: kept } = module;
   if (kept === null) return null;

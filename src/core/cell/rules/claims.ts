@@ -1,4 +1,7 @@
-/** ClaimBatch and Release: who executes what (PROTOCOL §6). */
+/**
+ * The commands `claimBatch` and `release`, which assign modules to nodes and take them away. See
+ * docs/internals/claims.md.
+ */
 import { unreachable } from '../../lib/assert.ts';
 import { CLAIMS_PER_BATCH_MAX, type Fence, type LogIndex } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
@@ -37,7 +40,10 @@ export function claimProblem(
   return admission === '' ? nodeProblem(state, module.requirement, session) : admission;
 }
 
-/** What the event of a hedged module says when one of its two executions is released. */
+/**
+ * The note of the `hedge` event when one of a module's two executions is released. These notes are
+ * not stored.
+ */
 const releaseNotes: Readonly<Record<ReleaseReason, string>> = {
   declined: 'its node ran out of capacity',
   released: 'its node stopped it',
@@ -45,7 +51,10 @@ const releaseNotes: Readonly<Record<ReleaseReason, string>> = {
   timeout: 'it timed out',
 };
 
-/** Grants each claim that `claimProblem` has nothing against, under a fence of its own. A refused claim gets the fence 0. */
+/**
+ * Grants each claim that passes `claimProblem`, with a new fence. The reply has fence 0 for a
+ * refused claim or a cache hit.
+ */
 export function claimBatch(
   state: CellState,
   index: LogIndex,
@@ -118,7 +127,10 @@ export function release(state: CellState, command: Extract<Command, { type: 'rel
   return { reply: { type: 'ok' }, events };
 }
 
-/** Releases one execution of two. Whatever became of it, the other one is the execution of the module now. */
+/**
+ * Releases one of a hedged module's two executions. The other one becomes the module's only
+ * execution.
+ */
 function releaseOneOfTwo(
   state: CellState,
   module: ModuleRecord,
@@ -148,8 +160,9 @@ function releaseOneOfTwo(
 }
 
 /**
- * Whether others may execute a module as soon as contact with its node is lost. An exclusive one may still be executed
- * behind a dead socket; only the end of its session proves that it stopped.
+ * Whether a module may be reassigned as soon as contact with its node is lost. An exclusive module
+ * may still be running behind a dead connection; only the end of its session proves that it
+ * stopped.
  */
 export function isFreeWhenLost(state: CellState, spec: ModuleSpec): boolean {
   return (
@@ -193,7 +206,7 @@ function releaseOne(
         session,
         why: 'timeout',
       });
-      // Nobody has seen an effectful execution stop, so there must not be a second one.
+      // An effectful execution that timed out may still be running, so it must not be retried.
       return failAttempt(
         state,
         module,

@@ -1,6 +1,7 @@
 /**
- * Answers to open conditions. The leader evaluates them, since their language is a package that changes with versions, and
- * since text is compared as the system of a node does it; all members take the answer from the log.
+ * Applies the results of `if` conditions that the leader evaluated. The reducer cannot evaluate
+ * them itself, because the expression library changes between versions and string comparison
+ * depends on the node's Unicode tables. All members therefore take the result from the log.
  */
 import { begin, endModule, maybeEndRun, releaseBehind } from './finish.ts';
 import { inputsHashOfModule } from '../state/inputs.ts';
@@ -22,7 +23,8 @@ export function decide(state: CellState, { items }: Extract<Command, { type: 'de
   const events: CellEvent[] = [];
   for (const item of items) {
     const module = moduleAt(state, item.run, item.module);
-    // What it needs was made again since, and is something else: then it is asked once more.
+    // Ignore a stale result. If a dependency was rebuilt with different outputs, the leader
+    // evaluates the condition again.
     if (
       module === undefined ||
       !isAsked(module) ||

@@ -1,7 +1,8 @@
 /**
- * Histories that have the same runs as this one and may go on with them: what a cell was before its majority was gone, and
- * cells that are being taken in. Ordinary modules may be executed on both sides, and the first result counts. What must never
- * be executed at two places at once waits until nobody there can give it away any more.
+ * Tracks diverged cells: other cells that have copies of this cell's runs and may still run them.
+ * These are the cell's predecessor from before a loss of quorum, and cells that are being imported.
+ * Ordinary modules may run on both sides, and the first result counts. Exclusive modules wait until
+ * the diverged cell can no longer grant claims.
  */
 import type { CellId, NodeId } from '../../lib/ids.ts';
 import { NAME_LENGTH_MAX, REASON_LENGTH_MAX } from '../spec/limits.ts';
@@ -11,18 +12,24 @@ import { ok, refuse, type Applied } from '../spec/reply.ts';
 import type { CellState } from '../state/state.ts';
 import type { CellEvent, Command } from '../spec/types.ts';
 
-/** The rivals that keep back what only one may execute, and the nodes that they wait for. */
+/** Returns the nodes that could still lead a diverged cell. */
 export function absentNodes({ kin }: CellState): NodeId[] {
   return [...new Set([...kin.rivals.values()].flatMap(({ absent }) => absent))];
 }
 
-/** @returns events: what waited may be claimable. */
+/**
+ * Adds or replaces a diverged cell.
+ * @returns An event that makes the planner reconsider waiting modules.
+ */
 export function setRival(state: CellState, rival: Rival): CellEvent[] {
   state.kin.rivals.set(rival.cell, rival);
   return [changed(state)];
 }
 
-/** Adds nodes that could lead another cell. If that cell was no rival yet, it becomes one that holds nothing back. */
+/**
+ * Adds nodes that could lead another cell. If that cell is not tracked yet, it is added without
+ * blocking any modules.
+ */
 export function addAbsent(state: CellState, cell: CellId, nodes: readonly NodeId[]): Rival {
   const known: Rival = state.kin.rivals.get(cell) ?? {
     cell,
@@ -44,7 +51,7 @@ function changed(state: CellState): CellEvent {
   return { type: 'rivals', at: state.now };
 }
 
-/** The node works for this cell now, so it does not for another one. */
+/** Records that a node has joined this cell, so it can no longer lead a diverged cell. */
 export function nodeCameOver(state: CellState, node: NodeId): CellEvent[] {
   const events: CellEvent[] = [];
   for (const rival of state.kin.rivals.values()) {
@@ -57,7 +64,9 @@ export function nodeCameOver(state: CellState, node: NodeId): CellEvent[] {
   return events;
 }
 
-/** Somebody has seen that this node is off. */
+/**
+ * Records a confirmation that a node is off (manual fencing), so that modules stop waiting for it.
+ */
 export function vouch(state: CellState, command: Extract<Command, { type: 'vouch' }>): Applied {
   const { node, by } = command;
   if (node === '' || node.length > NAME_LENGTH_MAX || !node.isWellFormed())
@@ -74,7 +83,10 @@ export function vouch(state: CellState, command: Extract<Command, { type: 'vouch
   return { reply: ok, events };
 }
 
-/** This cell goes on with all that others may have, too: somebody says that they are gone for good. */
+/**
+ * Resumes the runs that were left to diverged cells, after an operator has declared those cells
+ * permanently lost.
+ */
 export function insist(state: CellState): Applied {
   const yielding = [...state.kin.rivals.values()].filter(({ yields }) => yields);
   if (yielding.length === 0)
@@ -85,7 +97,7 @@ export function insist(state: CellState): Applied {
   state.kin.generation += 1;
   return {
     reply: ok,
-    // Also a cell that was being taken in may be alive, and at what only one may do.
+    // A cell that was being imported may also still be alive and running exclusive modules.
     events: yielding.flatMap((rival) =>
       setRival(state, { ...rival, yields: false, exclusive: true }),
     ),
@@ -93,8 +105,9 @@ export function insist(state: CellState): Applied {
 }
 
 /**
- * `over`: that cell has closed. `gone`: what it had given away has ended, too; the leader waits for as long as an execution
- * can outlive the word of its leader.
+ * Ends the wait for a diverged cell in two steps. `over` means that the cell has closed. `gone`
+ * means that its executions have ended too; before proposing that, the leader waits as long as an
+ * execution can outlive its lease.
  */
 export function endRival(
   state: CellState,
@@ -109,7 +122,10 @@ export function endRival(
   return { reply: ok, events: [changed(state)] };
 }
 
-/** Nobody there can give anything away. */
+/**
+ * Whether a diverged cell can no longer grant claims, because it has closed or has no node left
+ * that could lead it.
+ */
 export function isSilent({ absent, over }: Rival): boolean {
   return over || absent.length === 0;
 }

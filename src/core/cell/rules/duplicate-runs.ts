@@ -1,6 +1,7 @@
 /**
- * Two parts of a cluster may each make a run of one request. When they are one again, its key leads to one of them; the other
- * one is its *twin*. That a forgotten run has ended, other cells learn by its key (`import.ts`), so a twin leaves a key of its own.
+ * Tracks duplicate runs. Both sides of a partition may create a run for the same request; after the
+ * merge, the request key points to only one of them. Other cells learn from its key that a removed
+ * run has ended (`import.ts`), so a removed duplicate leaves a marker key of its own.
  */
 import { mutant } from '../../lib/mutants.ts';
 import { cancelledFor } from '../state/accessors.ts';
@@ -22,7 +23,10 @@ export function isTwinKey({ level }: CellState, key: string): boolean {
   return level >= TWINS_LEVEL && key.startsWith('\0');
 }
 
-/** Of a run that is being forgotten, while its homes are still known. */
+/**
+ * Leaves marker keys for a run if it is a duplicate. Call it before the run is removed, while its
+ * origins are still known.
+ */
 export function rememberIfTwin(state: CellState, { number, requestKey }: RunRecord): void {
   const request = state.requests.get(requestKey);
   if (state.level < TWINS_LEVEL || request === undefined || request.run === number) return;
@@ -47,13 +51,19 @@ export function isForgottenTwin(
   return homes.some((home) => state.requests.has(twinKey(requestKey, home)));
 }
 
-/** It was cancelled for the sake of another run of its request, so no other one is for its sake. */
+/**
+ * Whether a run was cancelled in favour of its duplicate. Such a run must never cause its duplicate
+ * to be cancelled.
+ */
 export function hasGivenWay({ level, hooks }: CellState, run: RunRecord): boolean {
   if (level < TWINS_LEVEL || mutant(hooks, 'twins-end-each-other')) return false;
   return beginsAs(cancelledFor(run) ?? '', 'duplicate');
 }
 
-/** Another run of its request has given way to it here. Then it goes on, though it gave way to that one elsewhere. */
+/**
+ * Whether this cell cancelled a duplicate in favour of this run. The run then continues, even if
+ * another cell made the opposite choice.
+ */
 export function isPreferred(state: CellState, { number, requestKey }: RunRecord): boolean {
   if (state.level < TWINS_LEVEL || state.requests.get(requestKey)?.run !== number) return false;
   for (const run of state.runs.values())

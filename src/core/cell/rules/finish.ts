@@ -1,6 +1,7 @@
 /**
- * How modules and runs end: success frees children, failure skips descendants, the last end makes the run final. In a run
- * with conditions every end counts, and `conditions.ts` says what follows.
+ * Ends modules and runs. A success unblocks the module's dependants, a failure skips them, and the
+ * last module to end finishes the run. In a run with conditions, any ending unblocks the
+ * dependants, and `conditions.ts` decides whether they run.
  */
 import { PAUSE_KEY } from '../../../records/tables.ts';
 import { assert } from '../../lib/assert.ts';
@@ -63,7 +64,10 @@ export function moduleEvent(state: CellState, module: ModuleRecord): CellEvent {
   };
 }
 
-/** Any open phase → final. The caller has dropped the claim. */
+/**
+ * Moves an open module to a final phase, and updates its dependants. The caller must have dropped
+ * the claim.
+ */
 export function endModule(
   state: CellState,
   module: ModuleRecord,
@@ -80,13 +84,13 @@ export function endModule(
   releaseWaves(state, module.run, events);
 }
 
-/** What follows from the end of a module that ended as it began. */
+/** Unblocks the dependants and later waves of a module that `begin` ended at once. */
 export function releaseBehind(state: CellState, module: ModuleRecord, events: CellEvent[]): void {
   releaseChildren(state, module, events);
   releaseWaves(state, module.run, events);
 }
 
-/** The end of one module, without what follows from it. */
+/** Moves one module to a final phase, without updating its dependants. */
 function closeModule(
   state: CellState,
   module: ModuleRecord,
@@ -109,14 +113,17 @@ function closeModule(
   if (flow !== null) flow.standings[module.index] = standingOf(module, flow);
 }
 
-/** More than one begins when all lists of a wave are empty. */
+/**
+ * Starts the next wave if the current one has ended. It loops, because a wave of empty `foreach`
+ * lists ends at once.
+ */
 function releaseWaves(state: CellState, run: RunRecord, events: CellEvent[]): void {
   const { waves } = run;
   if (waves === null) return;
   while (nextWave(waves)) releaseWave(state, run, waves, events);
 }
 
-/** A wave begins: what it needs has succeeded, or it was skipped. */
+/** Starts the waiting modules of the current wave. Their dependencies have all ended. */
 function releaseWave(
   state: CellState,
   { modules }: RunRecord,
@@ -135,11 +142,15 @@ function releaseWave(
   }
 }
 
-/** Children wait for their own needs only, unless the run has a barrier between its waves: then they begin with their wave. */
+/**
+ * Starts the dependants of `parent` that have no other open dependency. In a run with a wave
+ * barrier they start with their wave instead.
+ */
 function releaseChildren(state: CellState, parent: ModuleRecord, events: CellEvent[]): void {
   const { childStart, childList, modules } = parent.run;
   const barrier = parent.run.waves !== null && !mutant(state.hooks, 'barrier-ignored');
-  // One with an empty list ends as it begins, and so may the next one: a loop, since there may be many in a row.
+  // A module with an empty list ends at once, and so may its dependants. Such chains can be long,
+  // so use a loop instead of recursion.
   const ended = [parent.index];
   for (const at of ended) {
     for (let c = childStart[at]!; c < childStart[at + 1]!; c++) {
@@ -162,7 +173,10 @@ function releaseChildren(state: CellState, parent: ModuleRecord, events: CellEve
   }
 }
 
-/** It had begun before what it needs was made again, which has failed now. */
+/**
+ * Whether a module that has already started must now be skipped, because a dependency ran again and
+ * failed.
+ */
 function isOvertaken(module: ModuleRecord): boolean {
   const { run, phase, waitingOn } = module;
   return (
@@ -181,7 +195,7 @@ function stopAndSkip(state: CellState, module: ModuleRecord, events: CellEvent[]
   closeModule(state, module, phase, note, events);
 }
 
-/** In which phase a module ends that is not to be executed, and why. */
+/** Returns the final phase and the note for a module that will not run. */
 function skippedAs(module: ModuleRecord): ['skipped' | 'cancelled', string] {
   const { run } = module;
   const { ending, standings } = run.flow!;
@@ -190,7 +204,8 @@ function skippedAs(module: ModuleRecord): ['skipped' | 'cancelled', string] {
   const { condition } = spec;
   const needs = countingNeeds(spec);
   const lacking = needs.find((at) => standings[at] !== SUCCESS);
-  // In a part that was left out no condition counts, whatever it says.
+  // If a whole reusable pipeline was skipped, the note names the dependency instead of the module's
+  // own condition.
   const isLeftOut =
     condition?.written !== undefined &&
     lacking !== undefined &&
@@ -222,8 +237,9 @@ function endingNote({ phase, reason, cancelled }: Ending): string {
 }
 
 /**
- * All that it waits for is there: it is ready, or what it goes over is known now; or it is skipped, or its condition has to
- * be evaluated first. @returns whether it ended at once.
+ * Starts a module whose dependencies have ended. The module becomes ready, expands its `foreach`,
+ * is skipped, or waits for the leader to evaluate its condition.
+ * @returns Whether it ended at once.
  */
 export function begin(
   state: CellState,
@@ -247,11 +263,15 @@ export function begin(
   return false;
 }
 
-/** Those of a run that was just submitted, maybe once more, which wait for nothing and are not ready by it. */
+/**
+ * Calls `begin` for the modules of a new run or rerun that have no open dependencies but are not
+ * ready yet.
+ */
 export function expandFirst(state: CellState, run: RunRecord, events: CellEvent[]): void {
   for (let index = 0; index < run.spec.modules.length; index++) {
     const module = run.modules[index]!;
-    // Of a run that is run again all may be there that a later wave needs.
+    // In a rerun, a module of a later wave may already have all its dependencies, but must still
+    // wait for its wave.
     const later = run.waves !== null && run.waves.of[index]! > run.waves.current;
     if (module.phase !== 'waiting' || module.waitingOn > 0 || later) continue;
     if (begin(state, module, events)) releaseChildren(state, module, events);
@@ -261,8 +281,10 @@ export function expandFirst(state: CellState, run: RunRecord, events: CellEvent[
 }
 
 /**
- * Its items become modules of the run. Too many of them, or a list that is none, is a failure of the module.
- * @param itemsUnder answers to its condition, when that reads what an item is. @returns whether it ended at once.
+ * Adds the items of a `foreach` module to the run. The module fails if its list is invalid or too
+ * long.
+ * @param itemsUnder The result of the condition for each item, if the condition reads the item.
+ * @returns Whether the module ended at once.
  */
 function expand(
   state: CellState,
@@ -270,7 +292,7 @@ function expand(
   events: CellEvent[],
   itemsUnder?: Uint8Array,
 ): boolean {
-  // Only for a mutant: its list is not there yet.
+  // Only a mutant gets here before the dependencies have produced the list.
   if (template.waitingOn > 0) return false;
   const { run } = template;
   const count = countItems(run, specOf(template).foreach!);
@@ -317,9 +339,9 @@ function addItems(
 }
 
 /**
- * It has the items that it had in another cell, where at least one was executed. They wait here for what it needs, as if that
- * were being made again.
- * @param skipped for each item, whether its condition was false.
+ * Gives a `foreach` module the items that it had in another cell, where at least one of them ran.
+ * They wait for the module's dependencies, as if those were being rebuilt.
+ * @param skipped For each item, whether its condition was false.
  */
 export function expandAs(
   state: CellState,
@@ -341,7 +363,7 @@ export function expandAs(
   }
 }
 
-/** Those for which the condition is false. */
+/** Skips the items whose condition is false. */
 function skipItems(
   state: CellState,
   template: ModuleRecord,
@@ -358,7 +380,10 @@ function skipItems(
   }
 }
 
-/** A run with more modules than are kept of all finished runs together would be gone as it ends. */
+/**
+ * Returns why `count` more modules do not fit, or ''. A run larger than the retention limit would
+ * be removed as soon as it finished.
+ */
 function roomProblem({ liveModules }: CellState, { modules }: RunRecord, count: number): string {
   if (liveModules + count > LIVE_MODULES_MAX)
     return sentence('listExceedsCell', { count, max: LIVE_MODULES_MAX });
@@ -379,7 +404,10 @@ function gathered(state: CellState, { startedAt }: ModuleRecord): Outcome {
   };
 }
 
-/** The last one ends its module; with `fail-fast` the first that fails ends the others, too. */
+/**
+ * Handles the end of an item. The last item ends its `foreach` module. With `fail-fast`, the first
+ * failure cancels the other items.
+ */
 function itemEnded(state: CellState, item: ModuleRecord, events: CellEvent[]): void {
   const { run, phase } = item;
   const expansion = expansionOf(item);
@@ -387,7 +415,7 @@ function itemEnded(state: CellState, item: ModuleRecord, events: CellEvent[]): v
   editRun(state, run);
   expansion.open--;
   if (phase === 'failed') expansion.failed++;
-  // Cancelled with its run.
+  // The `foreach` module has already ended if its run was cancelled.
   if (isFinal(template.phase)) return;
   if (
     isFault(item) &&
@@ -420,8 +448,9 @@ function failuresText(state: CellState, failed: ModuleRecord, count: number): st
 }
 
 /**
- * What its list comes from was made again, or an earlier wave has ended once more. Its items go on, unless there are not as
- * many of them as before: then nobody knows which is which.
+ * Resumes the items of a `foreach` module after its list was rebuilt or an earlier wave ended
+ * again. The module fails if the length of the list changed, because old and new items can no
+ * longer be matched.
  */
 function resumeItems(state: CellState, template: ModuleRecord, events: CellEvent[]): void {
   if (restPhase(template) === 'waiting') return;
@@ -457,7 +486,7 @@ function giveUpList(
   else releaseChildren(state, template, events);
 }
 
-/** Nobody knows which of its items is which. */
+/** Fails a `foreach` module whose items can no longer be matched to its list. */
 export function failList(
   state: CellState,
   template: ModuleRecord,
@@ -468,7 +497,7 @@ export function failList(
   releaseWaves(state, template.run, events);
 }
 
-/** The open items of a module that ends without them. */
+/** Stops and ends the open items of a `foreach` module that is ending early. */
 function endItems(
   state: CellState,
   template: ModuleRecord,
@@ -486,7 +515,7 @@ function endItems(
   }
 }
 
-/** Its claims end, and their executions are told to stop. */
+/** Cancels a module and stops its executions. */
 function cancelModule(
   state: CellState,
   module: ModuleRecord,
@@ -497,7 +526,10 @@ function cancelModule(
   endModule(state, module, 'cancelled', note, events);
 }
 
-/** Those that stand and fall with one that failed, but for those that clean up. */
+/**
+ * Cancels the modules that share a fail-fast group (`together`) with a failed module, except for
+ * clean-up modules.
+ */
 function cancelTogether(state: CellState, failed: ModuleRecord, events: CellEvent[]): void {
   const { together } = specOf(failed);
   if (together === undefined || !isFault(failed) || mutant(state.hooks, 'fail-fast-ignored'))
@@ -510,7 +542,7 @@ function cancelTogether(state: CellState, failed: ModuleRecord, events: CellEven
     if (!isBound || ((condition?.under ?? 0) & CANCELLED) !== 0) continue;
     endItems(state, module, 'cancelled', note, events);
     stopClaims(state, module, events);
-    // What has never begun needs no clean-up.
+    // A module that never started is skipped rather than cancelled, because it needs no clean-up.
     const phase = module.fence === 0 && module.phase !== 'expanded' ? 'skipped' : 'cancelled';
     endModule(state, module, phase, note, events);
   }
@@ -524,7 +556,8 @@ function skipDescendants(state: CellState, failed: ModuleRecord, events: CellEve
     for (let c = childStart[at]!; c < childStart[at + 1]!; c++) {
       const child = modules[childList[c]!]!;
       if (isFinal(child.phase)) continue;
-      // One that began before what it needs was lost and failed in its second generation is stopped like any other.
+      // A dependant can already be running if its dependency lost its outputs, ran again and
+      // failed.
       stopClaims(state, child, events);
       endItems(state, child, 'skipped', note, events);
       closeModule(state, child, 'skipped', note, events);
@@ -533,13 +566,16 @@ function skipDescendants(state: CellState, failed: ModuleRecord, events: CellEve
   }
 }
 
-/** Makes the run final once nothing is left to be done. Call after each change that may have been the last one. */
+/**
+ * Finishes a run if it has no work left. Call this after every change that may have been the run's
+ * last.
+ */
 export function maybeEndRun(state: CellState, run: RunRecord, events: CellEvent[]): void {
   if (isRunFinal(run.phase) || !isDone(run)) return;
   const ending = run.flow?.ending ?? null;
   if (ending !== null) return endRun(state, run, ending.phase, ending.reason, events);
   if (!hasFault(run)) return endRun(state, run, 'succeeded', '', events);
-  // A module with `foreach` says no more than those of its items that failed.
+  // Count the failed items of a `foreach` module, but not the module itself as well.
   const all = run.modules.filter(
     (module) => isFault(module) && (run.expansions.get(module.index)?.failed ?? 0) === 0,
   );
@@ -574,7 +610,10 @@ function endRun(
   leaveGroup(state, run, events);
 }
 
-/** From here on it is as any run that has ended, also for what is derived. */
+/**
+ * Drops the `Flow` of a finished run, and recomputes the derived fields as restoring a snapshot
+ * would.
+ */
 function forgetFlow(run: RunRecord): void {
   (run as { flow: Flow | null }).flow = null;
   for (const module of run.modules)
@@ -582,10 +621,10 @@ function forgetFlow(run: RunRecord): void {
 }
 
 /**
- * Every open module becomes `cancelled` at this index, and nothing of the run is claimed afterwards; but for those whose
- * condition holds in a run that is cancelled. They end when somebody cancels it once more. A run that waits for its turn has
- * done nothing, and cleans up nothing.
- * @param cleansUp false ends the run at once, without its clean-up.
+ * Cancels a run. Every open module is cancelled, except for clean-up modules, whose condition holds
+ * after a cancel. A second cancel stops those too. A run that is still waiting for its turn in a
+ * concurrency group has done nothing, so it skips the clean-up.
+ * @param cleansUp If false, the run ends at once without its clean-up.
  */
 export function cancelRun(
   state: CellState,
@@ -612,7 +651,10 @@ export function cancelRun(
   endRun(state, run, 'cancelled', reason === '' ? NO_REASON : reason, events);
 }
 
-/** The run cannot come to a good end any more, whatever its open modules do. @param reason begins with an error code. */
+/**
+ * Fails a run that can no longer succeed, whatever its open modules do.
+ * @param reason Begins with an error code.
+ */
 export function failRun(
   state: CellState,
   run: RunRecord,
@@ -627,18 +669,22 @@ export function failRun(
   endRun(state, run, 'failed', reason, events);
 }
 
-/** The run ends as this says, after those whose condition holds all the same. */
+/**
+ * Starts the clean-up of a run. Only modules whose condition still holds will run; then the run
+ * ends as `ending` specifies.
+ */
 function cleanUp(state: CellState, run: RunRecord, ending: Ending, events: CellEvent[]): void {
   run.flow!.ending = ending;
   const writable = editRun(state, run);
-  // Else it would never clean up.
+  // Lift any pause, or the clean-up would never run.
   if (run.paused !== null)
     events.push({ type: 'runPaused', run: run.number, runId: run.runId, on: false, at: state.now });
   writable.paused = null;
   if (run.pauses !== null) deleteRows(run.pauses, PAUSE_KEY);
   writable.phase = run.startedAt === 0 ? 'queued' : 'running';
   for (const module of run.modules) {
-    // Those that still wait for others are judged when these have ended; items go with their module, or by themselves.
+    // Waiting modules are judged once their dependencies have ended. An item is stopped with its
+    // `foreach` module, or alone if only its own condition is false.
     if (isFinal(module.phase) || module.phase === 'waiting' || judge(module) !== 'skip') continue;
     if (module.item === -1) {
       stopAndSkip(state, module, events);
@@ -655,7 +701,7 @@ function cleanUp(state: CellState, run: RunRecord, ending: Ending, events: CellE
   maybeEndRun(state, run, events);
 }
 
-/** What is left of it ends, and nothing follows from that. */
+/** Cancels all open modules of a run, without starting any dependants. */
 function endOpen(state: CellState, run: RunRecord, note: string, events: CellEvent[]): void {
   for (const module of run.modules) {
     if (isFinal(module.phase)) continue;

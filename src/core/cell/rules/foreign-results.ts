@@ -1,7 +1,7 @@
 /**
  * Keeps the results that another cell recorded for modules which did not succeed here, so that a
- * merge never reports finished work as cancelled or as never run (PROTOCOL §7). These results change
- * only the record. They never start a module or decide how the run ends.
+ * merge never reports finished work as cancelled or as never run. These results change only the
+ * record. They never start a module or decide how the run ends. See docs/internals/merges.md.
  */
 import type { Fence, NodeId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
@@ -38,7 +38,10 @@ export function resultKey({ template, item }: Pick<ForeignResult, 'template' | '
   return `${template} ${item}`;
 }
 
-/** @param sameInputs whether the dependencies of the module have the same results in this cell. */
+/**
+ * Returns the result of a succeeded module for import, or undefined.
+ * @param sameInputs Whether the module's dependencies have the same results in this cell.
+ */
 export function resultOf(module: ModuleRecord, sameInputs: boolean): ForeignResult | undefined {
   const { run, template, item, phase, outcome, holders, nodeId, attempt } = module;
   if (phase !== 'succeeded' || outcome === null) return undefined;
@@ -77,7 +80,11 @@ export function keepResult(
   return undefined;
 }
 
-/** Call when all modules have ended and the phase of the run is decided. @returns whether any changed. */
+/**
+ * Records the deferred results of a run. Call it once all modules have ended and the run's phase is
+ * decided.
+ * @returns Whether any module changed.
+ */
 export function recordDeferred(state: CellState, run: RunRecord): boolean {
   const results = [...(run.deferred?.values() ?? [])];
   editRun(state, run).deferred = null;
@@ -85,8 +92,9 @@ export function recordDeferred(state: CellState, run: RunRecord): boolean {
 }
 
 /**
- * In a live run a failure stays until the end, because it decides how the run ends. So does a list
- * that another module iterates over, because more results would shift its items.
+ * Whether a module of a live run may take an imported result now. A failure must stay until the run
+ * ends, because it decides the run's phase. So must a module that a `foreach` iterates over,
+ * because more results would shift the items.
  */
 function mayChange({ run, template, phase }: ModuleRecord): boolean {
   if (!isFinal(phase) || phase === 'failed') return false;
@@ -102,7 +110,10 @@ function childrenOf(run: RunRecord, template: number): ModuleRecord[] {
   return Array.from(positions, (position) => run.modules[position]!);
 }
 
-/** Lists of different lengths have no corresponding items. */
+/**
+ * Returns the local module that a result belongs to, or undefined if the two `foreach` lists differ
+ * in length.
+ */
 function moduleFor(run: RunRecord, result: ForeignResult): ModuleRecord | undefined {
   const expansion = run.expansions.get(result.template);
   if ((expansion?.count ?? -1) !== result.items) return undefined;
@@ -143,7 +154,10 @@ function record(state: CellState, run: RunRecord, result: ForeignResult): Module
   return module;
 }
 
-/** Whether the result was computed from other inputs than those its run has now. A rerun does not reuse it. */
+/**
+ * Whether a module's result was computed from other inputs than its run has now. A rerun does not
+ * reuse such a result.
+ */
 export function isOutdated({ acceptedFence, staleFence }: ModuleRecord): boolean {
   return acceptedFence !== 0 && acceptedFence <= staleFence;
 }

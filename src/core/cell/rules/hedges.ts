@@ -1,8 +1,9 @@
 /**
- * Hedging: a module that takes much longer than predicted is executed a second time, on another node and under a fence of
- * its own, while the first execution goes on. The second execution is the hedge. The first result that counts ends both.
- * When one of the two ends badly while the other lives, that is neither an attempt nor a loss, unless `never` of its `retry`
- * names it: then the other one is in vain. The end of the last one counts as always. Each claim has one hedge at most.
+ * Hedging. A module that takes much longer than predicted gets a second execution, the hedge, on
+ * another node and with its own fence. The first accepted result ends both. If one execution fails
+ * while the other is running, that counts as neither an attempt nor a loss, unless `retry.never`
+ * lists the failure, in which case both end. The end of the last execution counts as usual. Each
+ * claim has at most one hedge.
  */
 import { CLAIMS_PER_BATCH_MAX, type Fence, type LogIndex, type SessionId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
@@ -17,14 +18,17 @@ import { moduleAt, type CellState, type ModuleRecord, type SessionRecord } from 
 import type { CellEvent, ClaimItem } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 
-/** Whether such a module may ever have a hedge. */
+/** Whether a module's spec allows hedging. */
 export function isHedgeable(module: ModuleRecord): boolean {
   const spec = specOf(module);
   const { hedgeFactor, limits } = modulePolicy(spec);
   return hedgeFactor > 0 && !spec.effectful && limits.length === 0;
 }
 
-/** Why a module cannot be claimed a second time by this session now, or ''. The reducer and the planner share this rule. */
+/**
+ * Returns why this session cannot hedge a module now, or '' if it can. The reducer and the planner
+ * share this rule.
+ */
 export function hedgeProblem(
   state: CellState,
   module: ModuleRecord | undefined,
@@ -34,7 +38,8 @@ export function hedgeProblem(
   if (session === undefined) return 'unknown session';
   if (module.phase !== 'claimed') return `the module is ${module.phase}`;
   if (module.hedge !== null) return 'two copies are executed already';
-  // An execution that ends badly is not counted while there is another: with a second hedge that could go on for ever.
+  // A failure is not counted while another execution is running, so repeated hedging could continue
+  // forever.
   if (module.hedged && !mutant(state.hooks, 'hedge-without-end'))
     return 'it has had its second copy';
   if (state.awaitingCopies.has(module.fence)) return 'its first copy has been executed';
@@ -94,7 +99,7 @@ function hedgeEvent(
   };
 }
 
-/** The node of the hedge came back in a new session and still executes it. */
+/** Moves a hedge to the new session of its node, which has reconnected and is still running it. */
 export function moveHedge(
   state: CellState,
   module: ModuleRecord,
@@ -106,14 +111,15 @@ export function moveHedge(
   events.push(hedgeEvent(state, module, true, fence, session.id, sentence('reconnected')));
 }
 
-/** Whether the module is executed twice now, and this is the fence of one of the two. */
+/** Whether a module has two live executions and `fence` belongs to one of them. */
 export function isOneOfTwo(module: ModuleRecord, fence: Fence): boolean {
   return module.hedge !== null && (fence === module.fence || fence === module.hedge.fence);
 }
 
 /**
- * Ends one execution of two, and nothing else: nothing is counted, the other one goes on.
- * @param mayDeliver its execution may still come to a good end, of which the result would count.
+ * Ends one of a module's two executions. No attempt or loss is counted, and the other execution
+ * continues.
+ * @param mayDeliver Whether the ended execution may still report a success that would be accepted.
  */
 export function endOneOfTwo(
   state: CellState,
@@ -129,7 +135,7 @@ export function endOneOfTwo(
   events.push(hedgeEvent(state, module, false, fence, session, note));
 }
 
-/** One execution of two has won: the other one is told to stop. */
+/** Stops the losing execution of a hedged module. */
 export function stopOtherOfTwo(
   state: CellState,
   module: ModuleRecord,

@@ -32,8 +32,8 @@ export function holders(
 }
 
 /**
- * Somebody has the files of an earlier result that this module took over: that is all that its run may have waited
- * for.
+ * Records that the files of a reused result exist. That may be the last thing that the run was
+ * waiting for.
  */
 function confirm(state: CellState, { run, index }: ModuleRecord, events: CellEvent[]): void {
   if (!run.unconfirmed.has(index)) return;
@@ -41,7 +41,10 @@ function confirm(state: CellState, { run, index }: ModuleRecord, events: CellEve
   maybeEndRun(state, run, events);
 }
 
-/** A new one takes the place of the oldest that is not there, when there are too many. */
+/**
+ * Adds or removes a holder. If the list is full, a new holder replaces the oldest one without a
+ * session.
+ */
 function changeHolder(state: CellState, module: ModuleRecord, { node, on }: HolderItem): void {
   const { holders: before } = module;
   if (before.includes(node) === on) return;

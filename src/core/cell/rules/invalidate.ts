@@ -1,8 +1,9 @@
 /**
- * Invalidate: what a module left is lost with all its copies and still needed, so it runs again with the next generation.
- * Its children that have not begun wait again; those that have go on, and hand back what they cannot fetch. Their results
- * count, unless by then it was made again and is something else. What touches the world outside is not done a second time, and
- * what needs a module that has failed since cannot be: then the run fails.
+ * The `invalidate` command. When all copies of a module's outputs are lost and still needed, the
+ * module runs again in a new generation. Dependants that have not started wait again. Running
+ * dependants continue, and are requeued if they cannot fetch an input. Their results count unless
+ * the rebuilt outputs differ. The run fails instead if the module is effectful, or if one of its
+ * dependencies has failed since.
  */
 import { mutant } from '../../lib/mutants.ts';
 import { moduleName, openNeeds, specOf } from '../state/accessors.ts';
@@ -49,7 +50,10 @@ export function invalidate(
   return { reply: ok, events };
 }
 
-/** Why a module does not run again, or ''. The reducer and the leader share this rule. */
+/**
+ * Returns why a module need not run again, or '' if it must. The reducer and the leader share this
+ * rule.
+ */
 export function invalidateProblem(state: CellState, module: ModuleRecord): string {
   if (!areFilesMissed(module)) return 'nobody needs what it left';
   return presentHolders(state, module).length > 0 ? 'a node that has it is there' : '';
@@ -68,7 +72,7 @@ function invalidateOne(state: CellState, module: ModuleRecord, events: CellEvent
     );
   if (module.generation >= GENERATIONS_MAX)
     return failRun(state, run, sentence('lostTooOften', { loss, times: GENERATIONS_MAX }), events);
-  // That one was made again as well, and in vain: this one would wait for it for ever.
+  // If a dependency also ran again and did not succeed, this module would wait for it forever.
   const isInVain = run.flow === null || (openNeeds(module) === 0 && judge(module) === 'skip');
   const missing = spec.needs
     .map((need) => run.modules[need]!)
@@ -117,7 +121,7 @@ function reopen(state: CellState, module: ModuleRecord, loss: string, events: Ce
   }
   forgetResult(state, module);
   run.unconfirmed.delete(module.index);
-  // Its last execution is over, whoever comes back with it.
+  // Mark the last execution as counted, so that a reconnecting node cannot reinstate its claim.
   writable.countedFence = module.fence;
   Object.assign(writable, {
     attempt: 0,
@@ -140,7 +144,10 @@ function reopen(state: CellState, module: ModuleRecord, loss: string, events: Ce
   if (holdsWaves) holdLaterWaves(state, run, events);
 }
 
-/** What needs its module waits for it again. */
+/**
+ * Reopens an item whose outputs were lost. Its `foreach` module reopens too, so the dependants wait
+ * again.
+ */
 function reopenItem(state: CellState, item: ModuleRecord, loss: string, events: CellEvent[]): void {
   const { run } = item;
   const template = run.modules[item.template]!;
@@ -180,7 +187,7 @@ function holdChildren(state: CellState, { run, index }: ModuleRecord, events: Ce
     const child = run.modules[run.childList[at]!]!;
     const writable = editModule(state, child);
     writable.waitingOn++;
-    // It waits already for something else, and so do its items.
+    // The dependant and its items are already waiting for another dependency.
     if (child.waitingOn > 1) continue;
     writable.inputsHash = '';
     hold(state, child, note, events);
@@ -195,7 +202,7 @@ function holdItems(
   events: CellEvent[],
 ): void {
   for (const item of producersOf(template.run, template.index)) {
-    // Also of those that are done: they may be made again, on what the list is then.
+    // Reset finished items too, because they may run again with the rebuilt list.
     editModule(state, item).inputsHash = '';
     if (!isFinal(item.phase)) hold(state, item, note, events);
   }
@@ -207,7 +214,7 @@ function holdLaterWaves(state: CellState, run: RunRecord, events: CellEvent[]): 
 
 function hold(state: CellState, module: ModuleRecord, note: string, events: CellEvent[]): void {
   if (module.phase !== 'ready' || restPhase(module) === 'ready') return;
-  // What it is asked about may be another thing then.
+  // The condition must be evaluated again, because the outputs that it reads may change.
   if (module.item === -1) module.run.flow?.answers.delete(module.index);
   setPhase(state, module, 'waiting', note);
   events.push(moduleEvent(state, module));

@@ -34,7 +34,7 @@ export function migratedTables(drained: Iterable<NodeId>, queuePaused: Pause | n
   return { ...emptyTables(), drains, pauses: pauseTable(queuePaused) };
 }
 
-/** A run in progress keeps its idempotency keys, which contain its id. */
+/** Migrates a live run. It keeps its old idempotency keys, which contain its id. */
 export function migrateRun(run: Writable<RunRecord>): void {
   run.legacyKeyPrefix = run.runId;
   run.pauses = run.paused === null ? null : pauseTable(run.paused);

@@ -1,4 +1,7 @@
-/** Brings a reported outcome within the limits, so that whatever a worker sends can be kept, hashed and sent on. */
+/**
+ * Validates and truncates a reported outcome, so that anything a worker sends can be stored, hashed
+ * and forwarded.
+ */
 import { keptNames } from '../spec/file-names.ts';
 import { jsonProblem, jsonText, utf8Length } from '../../lib/json-text.ts';
 import { own } from '../../lib/own.ts';
@@ -40,7 +43,10 @@ function within(value: number, max: number): number {
   return value >= 0 && value <= max ? value : 0;
 }
 
-/** Why these values cannot be kept, or how many bytes they take. */
+/**
+ * Returns the size of the output values in bytes, or an error message if they are invalid or too
+ * large.
+ */
 function sizeOfValues(run: RunRecord, values: Outcome['values']): string | number {
   let bytes = 0;
   for (const [name, value] of Object.entries(values)) {
@@ -69,7 +75,7 @@ function keptError(error: ModuleError | null): ModuleError | null {
       };
 }
 
-/** Those that this run needs. */
+/** Returns the reported digests of the outputs in `due`, which are the ones that this run needs. */
 function keptDigests(due: readonly string[], { digests }: Outcome): Outcome['digests'] {
   const kept = due.flatMap((output): [string, Uint8Array][] => {
     const given = own(digests, output);
@@ -78,7 +84,7 @@ function keptDigests(due: readonly string[], { digests }: Outcome): Outcome['dig
   return kept.length === 0 ? undefined : Object.fromEntries(kept);
 }
 
-/** One that began at once is as if it said nothing. */
+/** Returns the start-up times to store. They are omitted if the execution started at once. */
 function keptBeginning(beginning: Beginning | undefined): Pick<Outcome, 'beginning'> {
   if (beginning === undefined) return {};
   const filesMs = within(beginning.filesMs, DURATION_MS_MAX);
@@ -86,7 +92,10 @@ function keptBeginning(beginning: Beginning | undefined): Pick<Outcome, 'beginni
   return beganMs === 0 ? {} : { beginning: { filesMs, beganMs } };
 }
 
-/** The specification is gone when people look at what a module took. */
+/**
+ * Stores the requested memory next to the memory used, because a finished run no longer has its
+ * full spec.
+ */
 function keptMemory(
   { requirement }: ModuleRecord,
   used = 0,
@@ -95,7 +104,10 @@ function keptMemory(
   return memoryUsed === 0 ? {} : { memoryUsed, memoryAsked: requirement.memory };
 }
 
-/** They count as values do: both are kept for as long as there is room. */
+/**
+ * Returns the size of an outcome's file digests and names. They count against the same budget as
+ * output values.
+ */
 export function listedBytes({
   digests,
   names,
@@ -108,7 +120,10 @@ export function listedBytes({
   );
 }
 
-/** An outcome that says ok but whose values cannot be kept becomes a failure with MODULE_OUTPUT. */
+/**
+ * Returns the outcome to store. A success whose outputs are invalid becomes a failure with
+ * MODULE_OUTPUT.
+ */
 export function keptOutcome(module: ModuleRecord, reported: Outcome): KeptOutcome {
   const { run, template } = module;
   const due = reported.ok
@@ -156,7 +171,7 @@ export function keptOutcome(module: ModuleRecord, reported: Outcome): KeptOutcom
   };
 }
 
-/** What is kept of the output of an execution that does not count. */
+/** Returns the log tail and log reference to keep for an execution whose result does not count. */
 export function printedOf({ tail, log }: Outcome): Pick<EarlierExecution, 'tail' | 'log'> {
   return {
     tail: clip(tail.slice(-TAIL_LENGTH_MAX), TAIL_LENGTH_MAX),
@@ -164,7 +179,7 @@ export function printedOf({ tail, log }: Outcome): Pick<EarlierExecution, 'tail'
   };
 }
 
-/** An outcome that no worker reported. */
+/** Returns a failed outcome that the reducer raises itself, rather than a worker. */
 export function ownFailure(code: string, message: string): Outcome {
   return {
     ok: false,

@@ -18,7 +18,7 @@ import { deleteRows, emptyTable } from '../tables/table.ts';
 import { encodeValue } from '../tables/values.ts';
 import type { CellEvent, Command } from '../spec/types.ts';
 
-/** The reason of the first of several pauses stands. */
+/** Pauses or resumes a run. If the run is paused several times, the first reason is kept. */
 export function runPause(
   state: CellState,
   command: Extract<Command, { type: 'runPause' }>,
@@ -61,7 +61,7 @@ export function mergeRunPauses(
   if (other.pauses === null || mutant(state.hooks, 'run-pauses-not-merged')) return;
   const table = (editRun(state, run).pauses ??= emptyTable());
   mergeTable(table, other.pauses);
-  // A pause that did not know of the cancel must not hold up the clean-up.
+  // A pause made on a side that had not seen the cancel must not block the clean-up.
   if (cancelledFor(run) !== undefined && cancelledFor(other) === undefined)
     for (const { id } of other.pauses.rows.get(PAUSE_KEY) ?? []) deleteRows(table, PAUSE_KEY, id);
   events.push(...setPaused(state, run, pauseOf(table)));
@@ -99,7 +99,7 @@ function pauseValue(reason: string): string {
   return encodeValue('pauses', { reason: clip(reason, REASON_LENGTH_MAX) });
 }
 
-/** A node can be drained before it has a session. */
+/** Drains or undrains a node. The node does not need to have a session. */
 export function nodeDrain(
   state: CellState,
   command: Extract<Command, { type: 'nodeDrain' }>,
@@ -123,7 +123,7 @@ export function nodeDrain(
   return { reply: ok, events: [{ type: 'nodeDrain', node, on }] };
 }
 
-/** A node that left in good order takes work again when it returns. */
+/** Undrains a node that left gracefully, so that it accepts work when it returns. */
 export function undrainDeparted(state: CellState, node: NodeId): CellEvent[] {
   if (state.level >= TABLES_LEVEL)
     return remove(state, { table: 'drains', key: node, row: '' }).events;

@@ -1,4 +1,7 @@
-/** A finished run once more, as a new run of the same specification; what succeeded may be taken over. */
+/**
+ * Reruns a finished run as a new run with the same spec, optionally reusing the results of
+ * succeeded modules.
+ */
 import { assert } from '../../lib/assert.ts';
 import { runOfEntry, type LogIndex } from '../../lib/ids.ts';
 import type { Slice } from '../../lib/slice.ts';
@@ -28,10 +31,10 @@ import { nextWave, restPhase } from '../state/waves.ts';
 
 type Rerun = Extract<Command, { type: 'rerun' }>;
 
-/** Steps (`Slice`) for a module that is taken over. */
+/** The `Slice` steps charged for each module whose result may be reused. */
 const MODULE_STEPS = 20;
 
-/** As `prepareSubmit`: everything that changes nothing yet. */
+/** Builds the record of a rerun without changing the state, like `prepareSubmit`. */
 export function* prepareRerun(
   state: CellState,
   index: LogIndex,
@@ -82,18 +85,25 @@ export function* prepareRerun(
   return run;
 }
 
-/** Below it the items of a module with an open condition wait for ever in a run that is run again. */
+/**
+ * Below this level, a rerun does not copy the results of run-time conditions, so the items of such
+ * a module wait forever.
+ */
 const ANSWERS_KEPT_LEVEL = 3;
 
 interface Earlier {
   readonly before: RunRecord;
-  /** Positions of modules there, or of items, that are executed again though they succeeded. */
+  /**
+   * The positions of modules and items in the previous run that must run again even if they
+   * succeeded.
+   */
   readonly again: ReadonlySet<number>;
 }
 
 /**
- * What succeeded, was kept whole and stands on nothing else than what is taken over as well. The records are nobody's yet,
- * so they are written without the ceremony of `mutate.ts`.
+ * Reuses every succeeded result that is still complete and depends only on other reused results.
+ * The new records are not part of the state yet, so they are written directly instead of through
+ * `mutate.ts`.
  */
 function* takeOver(
   state: CellState,
@@ -131,7 +141,7 @@ function* takeOver(
   }
 }
 
-/** Finds the same module in the run that is run again. */
+/** Returns the corresponding module of the previous run. */
 function oldOf(
   before: RunRecord,
   { index, template, item }: ModuleRecord,
@@ -141,16 +151,22 @@ function oldOf(
     : before.modules[(before.expansions.get(template)?.first ?? 0) + item];
 }
 
-/** What was executed since the run was cancelled, or would not be executed after a success, is judged anew. */
+/**
+ * Whether a module's condition would still let it run in the rerun. It must be judged again if it
+ * does not run after a success, or if it was evaluated at run time and the run was cancelled.
+ */
 function holdsAgain({ condition }: ModuleSpec, before: RunRecord): boolean {
   if (condition === undefined || condition.under === SUCCESS) return true;
   return (condition.under & SUCCESS) !== 0 && !(condition.open && before.phase === 'cancelled');
 }
 
-/** What is known to be lost is made again at once, unless it touches the world outside. */
+/**
+ * Whether a result is complete enough to reuse. A module whose files are known to be lost runs
+ * again, unless it is effectful.
+ */
 function isWhole(state: CellState, module: ModuleRecord, { effectful }: ModuleSpec): boolean {
   const { phase, outcome, holders } = module;
-  // An outdated item may belong to another list, and then its work is still to do.
+  // An outdated item may belong to a different list, so its work still has to be done.
   const mayRepeat = !effectful || module.item !== -1;
   if (state.level >= TABLES_LEVEL && mayRepeat && isOutdated(module)) return false;
   if (phase !== 'succeeded' || outcome === null || outcome.valuesCut === true) return false;
@@ -158,9 +174,9 @@ function isWhole(state: CellState, module: ModuleRecord, { effectful }: ModuleSp
 }
 
 /**
- * A module with `foreach` stands on the same as before, so its list is the same, unless it was made anew after the items
- * had begun: of its items those that succeeded are taken over, too. @returns whether that are all of them, as of a module
- * that has none.
+ * Reuses the succeeded items of a `foreach` module. Its dependencies were reused, so the list is
+ * the same, unless it was rebuilt after the items had started.
+ * @returns `all` if no item has to run again, or the module had none.
  */
 function takeItems(
   state: CellState,
@@ -173,7 +189,8 @@ function takeItems(
   if (countItems(run, run.spec.modules[template]!.foreach!) !== old.count) return 'some';
   const expansion = appendItems(run, run.modules[template]!, old.count);
   run.counts[phaseOrdinal.ready]! += old.count;
-  // Nobody is asked about a module that has its items. On the same needs its condition comes to the same.
+  // The leader does not evaluate the condition of an expanded module. With the same dependencies it
+  // has the same result, so copy that.
   const { condition } = run.spec.modules[template]!;
   const isAnswered = condition?.open === true && state.level >= ANSWERS_KEPT_LEVEL;
   if (isAnswered) run.flow!.answers.set(template, condition.under);
@@ -209,7 +226,8 @@ function take(
   });
   run.valuesBytes += valuesBytes(outcome);
   run.tailsLength += outcome?.tail.length ?? 0;
-  // What is not done twice is not made again, whatever becomes of its files.
+  // An effectful module never runs again, so there is no need to confirm that its files still
+  // exist.
   if (outcome?.files !== undefined && !specOf(module).effectful) run.unconfirmed.add(module.index);
   if (module.item !== -1) return;
   if (run.flow !== null) run.flow.standings[module.index] = SUCCESS;

@@ -1,6 +1,7 @@
 /**
- * Results: recorded once per (run, module, generation). The rules below are PROTOCOL §6 in its order; a late result of
- * a node that was cut off is taken where that is safe, since the work is done.
+ * The `results` command. A result is recorded once per run, module and generation. A late result
+ * from a node that was unreachable is accepted where that is safe, since the work is done. The
+ * rules follow the order of docs/internals/claims.md.
  */
 import { mutant } from '../../lib/mutants.ts';
 import { liveFences, specOf } from '../state/accessors.ts';
@@ -29,7 +30,9 @@ import { isFinal, moduleAt, type CellState, type ModuleRecord } from '../state/s
 import type { CellEvent, Command, Outcome, ResultItem, ResultVerdict } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 
-/** Below it the other execution goes on. */
+/**
+ * From this level on, a failure listed in `retry.never` ends both executions of a hedged module.
+ */
 const IN_VAIN_LEVEL = 3;
 
 export function results(state: CellState, command: Extract<Command, { type: 'results' }>): Applied {
@@ -42,7 +45,7 @@ export function results(state: CellState, command: Extract<Command, { type: 'res
   const events: CellEvent[] = [];
   const verdicts: ResultVerdict[] = [];
   for (const item of items) {
-    // Whatever it says, and whether or not it counts: that execution is over.
+    // Any result proves that its execution has ended, even if the result is rejected.
     endingIsOver(state, item, events);
     const module = moduleAt(state, item.run, item.module);
     verdicts.push(module === undefined ? 'unknown' : result(state, module, item, jitter, events));
@@ -68,7 +71,10 @@ function result(
   return underEarlierFence(state, module, item, events);
 }
 
-/** What it says counts for nothing any more. One that was stopped, with its run or by fail-fast, is heard for what it printed. */
+/**
+ * Handles a result for a module that has already ended. The result is ignored, but the log of an
+ * execution that was stopped by a cancel or by fail-fast is kept.
+ */
 function endedBefore(state: CellState, module: ModuleRecord, item: ResultItem): ResultVerdict {
   const stopped =
     module.acceptedFence === 0 &&
@@ -79,14 +85,17 @@ function endedBefore(state: CellState, module: ModuleRecord, item: ResultItem): 
   return recordAgain(state, module, item) ? 'accepted' : 'duplicate';
 }
 
-/** Only for a mutant: what is final stays as it was recorded first. */
+/** Overwrites a recorded result, which only a mutant does. Otherwise the first result stands. */
 function recordAgain(state: CellState, module: ModuleRecord, item: ResultItem): boolean {
   if (!mutant(state.hooks, 'result-recorded-twice')) return false;
   setOutcome(state, module, item.outcome, 0);
   return true;
 }
 
-/** The last fence is accepted whatever became of its session, effectful or not: nobody else executed it since. */
+/**
+ * Handles a result with the latest fence. It is accepted even if its session has ended or the
+ * module is effectful, because no other node has run the module since.
+ */
 function underLastFence(
   state: CellState,
   module: ModuleRecord,
@@ -99,7 +108,8 @@ function underLastFence(
   if (!item.outcome.ok && counted) return 'duplicate';
   const kept = currentOutcome(state, module, item);
   if (kept.outcome.ok && lacksCopies(state, module, item)) return 'needCopies';
-  // An execution already counted as failed (the leader's own timeout) may turn out well, but does not fail twice.
+  // An execution that the leader already counted as timed out may still succeed, but cannot fail a
+  // second time.
   if (!kept.outcome.ok && counted) return 'duplicate';
   if (isOneOfTwo(module, item.fence)) {
     if (
@@ -120,7 +130,7 @@ function underLastFence(
     }
     stopOtherOfTwo(state, module, item.fence, events);
   }
-  // One is left, this one.
+  // The reporting execution now holds the only live claim, if any.
   for (const fence of liveFences(module)) dropClaim(state, module, fence, true);
   if (kept.outcome.ok) {
     takeBackLoss(state, module);
@@ -129,15 +139,19 @@ function underLastFence(
   return 'accepted';
 }
 
-/** What `never` of `retry` names would become of the other one, too. */
+/**
+ * Whether a failure ends both executions. One that `retry.never` lists would happen to the other
+ * execution too.
+ */
 function endsBoth({ level }: CellState, module: ModuleRecord, outcome: Outcome): boolean {
   return level >= IN_VAIN_LEVEL && isInVain(specOf(module).retry, outcome);
 }
 
 /**
- * While what it took is made again its result counts, as if it had come a moment before. Not when that is recorded once more
- * and is something else: those behind it would see two different histories. What touches the world outside has happened
- * all the same.
+ * Returns the outcome to record. A success counts while an input is still being rebuilt, as if it
+ * had arrived earlier. It becomes a failure if the rebuilt input has been recorded and differs,
+ * because dependants would see inconsistent data. An effectful module always keeps its result,
+ * since its effects have happened.
  */
 function currentOutcome(state: CellState, module: ModuleRecord, item: ResultItem): KeptOutcome {
   const kept = keptOutcome(module, item.outcome);
@@ -150,7 +164,10 @@ function currentOutcome(state: CellState, module: ModuleRecord, item: ResultItem
   };
 }
 
-/** The node stopped it for reasons of its own, or had no room for what it left: handed back, not an attempt. */
+/**
+ * Error codes which mean that the node stopped the module or ran out of resources. The module is
+ * requeued without counting an attempt.
+ */
 const handsBack: ReadonlySet<string> = new Set([
   'NODE_STOPPING',
   'MODULE_CANCELLED',
@@ -168,7 +185,7 @@ function failed(
 ): void {
   const code = kept.outcome.error?.code ?? '';
   if (handsBack.has(code)) {
-    // A node that lost contact was lost, if that was noticed.
+    // MODULE_FENCED confirms that the node lost contact, so a loss that was already counted stands.
     if (code !== 'MODULE_FENCED') takeBackLoss(state, module);
     keepPrinted(state, module, item.fence, kept.outcome);
     editModule(state, module).countedFence = item.fence;
@@ -182,7 +199,8 @@ function failed(
     );
   }
   takeBackLoss(state, module);
-  // What was lost before it was recorded was never there; but what touches the world outside is not done twice.
+  // If the outputs were lost before they were recorded, the module is requeued, unless it is
+  // effectful and must not run twice.
   const lost = code === 'OUTPUT_LOST' && !specOf(module).effectful;
   if (code === 'INPUT_MISSING' || lost)
     return missedInput(state, module, item.fence, kept.outcome, events);
@@ -190,8 +208,8 @@ function failed(
 }
 
 /**
- * An execution that was given up for lost has delivered. Taken only if it succeeded, on the inputs that count, and if a
- * second execution does no harm; the newer claim is then cancelled.
+ * Handles a result from an execution that was presumed lost. It is accepted only if it succeeded,
+ * used the current inputs, and the module is not effectful. The newer claim is then cancelled.
  */
 function underEarlierFence(
   state: CellState,

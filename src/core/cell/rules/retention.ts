@@ -1,4 +1,4 @@
-/** How long finished runs are kept, and how they are forgotten. */
+/** Decides how long finished runs are retained, and removes them. */
 import type { RunNumber } from '../../lib/ids.ts';
 import { forgetResultsOf } from './cache.ts';
 import {
@@ -16,8 +16,10 @@ import { isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
 import type { CellEvent } from '../spec/types.ts';
 
 /**
- * Finished runs over the limits in number, age, modules or bytes, oldest first: what the leader proposes as Retire.
- * @param ageOf how long a run has been kept that ended at this time of the log, which may have leapt since, ms.
+ * Returns the finished runs that exceed the retention limits on count, age, modules or bytes,
+ * oldest first. The leader proposes a `retire` command for them.
+ * @param ageOf Returns the age in ms of a run that finished at the given log time, allowing for
+ * clock jumps since.
  */
 export function retirable(state: CellState, ageOf: (finishedAt: number) => number): RunNumber[] {
   const list: RunNumber[] = [];
@@ -41,7 +43,7 @@ export function retirable(state: CellState, ageOf: (finishedAt: number) => numbe
   return list;
 }
 
-/** Removes finished runs; a live or unknown one is left alone. */
+/** Removes finished runs. Live and unknown runs are ignored. */
 export function retire(state: CellState, numbers: readonly RunNumber[], events: CellEvent[]): void {
   for (const number of numbers) {
     const run = state.finished.get(number);
@@ -49,7 +51,7 @@ export function retire(state: CellState, numbers: readonly RunNumber[], events: 
   }
 }
 
-/** The same of one run, since somebody asked for it. */
+/** Removes one finished run at a user's request. */
 export function removeRun(state: CellState, number: RunNumber): Applied {
   const run = state.runs.get(number);
   if (run === undefined) return { reply: refuse('RUN_NOT_FOUND', `no run ${number}`), events: [] };
@@ -71,7 +73,10 @@ function forgetRun(state: CellState, run: RunRecord, asked: boolean): CellEvent 
   return { type: 'runRetired', run: run.number, runId: run.runId, asked, blobs };
 }
 
-/** Of a finished run; another record of the same run may take its place. */
+/**
+ * Deletes the record of a finished run from the state. A merge may then insert another record of
+ * the same run.
+ */
 export function dropRecord(state: CellState, run: RunRecord): void {
   forgetResultsOf(state, run);
   dropSource(state, run);

@@ -4,10 +4,12 @@ import type { ModuleRecord } from '../state/state.ts';
 import type { Outcome, RetrySpec } from '../spec/types.ts';
 
 /**
- * Wait before the next attempt: backoff × factor per failure so far, at most the cap, spread over [0.5, 1.5) of itself
- * if the spec asks for jitter. Multiplication only: Math.pow may differ between machines in its last bit.
- * @param entryJitter in [0, 1), from the log entry; mixed with the module so that a batch does not return as one.
- * @returns whole milliseconds.
+ * Returns the delay before the next attempt. The backoff is multiplied by the factor for each
+ * further failure, up to the cap. Jitter then scales it by a factor in [0.5, 1.5). Math.pow is
+ * avoided, because its last bit may differ between platforms.
+ * @param entryJitter A number in [0, 1) from the log entry. It is mixed with the module's position,
+ * so that a batch of failures does not retry at once.
+ * @returns Whole milliseconds.
  */
 export function retryWaitMs(module: ModuleRecord, entryJitter: number): number {
   const { retry } = specOf(module);
@@ -23,14 +25,17 @@ export function retryWaitMs(module: ModuleRecord, entryJitter: number): number {
   return Math.round(wait);
 }
 
-/** Whether what failed like this may be tried again, as far as `only` and `never` say. */
+/** Whether `retry.only` and `retry.never` allow a retry after this failure. */
 export function isWorthRetry(retry: RetrySpec, outcome: Outcome): boolean {
   const { only } = retry;
   const isNamed = only === undefined || isAmong(only, outcome) || hasThrown(retry, outcome);
   return isNamed && !isInVain(retry, outcome);
 }
 
-/** A function that throws for want of memory ends as MODULE_MEMORY where `retry` gives more of it, and has thrown all the same. */
+/**
+ * Whether an out-of-memory error thrown by a function matches MODULE_THREW in `retry.only`. With
+ * `retry.memory`, such an error is reported as MODULE_MEMORY.
+ */
 function hasThrown({ only, memoryFactor }: RetrySpec, { error, exitCode }: Outcome): boolean {
   return (
     memoryFactor !== undefined &&
@@ -40,16 +45,20 @@ function hasThrown({ only, memoryFactor }: RetrySpec, { error, exitCode }: Outco
   );
 }
 
-/** Whether `never` names it: another execution would fail like this, too. */
+/**
+ * Whether `retry.never` lists this failure, meaning that another execution would fail in the same
+ * way.
+ */
 export function isInVain({ never }: RetrySpec, outcome: Outcome): boolean {
   return never !== undefined && isAmong(never, outcome);
 }
 
 function isAmong(ends: readonly string[], { error, exitCode }: Outcome): boolean {
   const code = error?.code ?? '';
-  // One that was killed for want of memory has ended as any other that was killed, too.
+  // An out-of-memory kill also matches MODULE_SIGNAL or MODULE_EXIT, like any other kill.
   const end = code !== 'MODULE_MEMORY' ? code : exitCode === null ? 'MODULE_SIGNAL' : 'MODULE_EXIT';
-  // What was stopped may have an exit code, too, which says nothing then.
+  // A stopped execution can have an exit code too, but it is meaningless, so exit codes match only
+  // for MODULE_EXIT.
   return (
     ends.includes(code) ||
     ends.includes(end) ||

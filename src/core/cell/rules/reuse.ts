@@ -1,4 +1,4 @@
-/** Modules that end without being executed: their result is there already (`cache.ts`). */
+/** Completes modules from the result cache without running them. See `cache.ts`. */
 import type { NodeId, RunNumber } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { openNeeds, specOf } from '../state/accessors.ts';
@@ -15,8 +15,8 @@ import type { CellEvent, ClaimItem } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 
 /**
- * Ends a module that is ready and would be executed by that session now, if its result is known.
- * @returns whether it did.
+ * Completes a ready module from the cache if there is a result for this session's platform.
+ * @returns Whether there was a cache hit.
  */
 export function takeCached(
   state: CellState,
@@ -30,15 +30,16 @@ export function takeCached(
   if (aheadOf(state, run) !== undefined) return false;
   const source = cachedFor(state, module, session);
   if (source?.outcome == null) return false;
-  // What is lost has to be made again.
+  // A cached result is useless if no live node has its files.
   if (source.outcome.files !== undefined && presentHolders(state, source).length === 0)
     return false;
-  // What was lost is not taken from another run that does not know yet whether it is there.
+  // A module that lost its files must not reuse a result whose own files are still unconfirmed.
   if (module.generation > 1 && source.run.unconfirmed.has(source.index)) return false;
   const { cacheKey } = source;
   const { beginning: _beginning, memoryUsed: _memory, ...outcome } = source.outcome;
   const kept = keptOutcome(module, { ...outcome, startedAt: state.now, durationMs: 0 });
-  // The values of this run have no more room, or a list is gone over of which nobody told the digests then.
+  // The result may exceed this run's budget for values, or lack the file digests that a `foreach`
+  // in this run needs.
   if (!kept.outcome.ok) return false;
   if (run.startedAt === 0) editRun(state, run).startedAt = state.now;
   if (run.phase === 'queued') editRun(state, run).phase = 'running';
@@ -52,7 +53,7 @@ export function takeCached(
   return true;
 }
 
-/** What a module has of the one whose result it takes over. */
+/** Returns the fields that a module copies from the module whose result it reuses. */
 export function reused(
   source: ModuleRecord,
   now: number,

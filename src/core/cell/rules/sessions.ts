@@ -1,4 +1,7 @@
-/** Sessions: a node's standing with the cell. Leases are per session, not per module (PROTOCOL §4). */
+/**
+ * Opens and closes sessions, which register a node as a worker of the cell. Leases are per session,
+ * not per module. See docs/internals/leases.md.
+ */
 import { nodeCapabilities } from '../../../records/capabilities.ts';
 import { assert } from '../../lib/assert.ts';
 import { sessionOfEntry, type LogIndex, type NodeId } from '../../lib/ids.ts';
@@ -31,7 +34,7 @@ function textFits(text: string, max: number): boolean {
   return text.length <= max && text.isWellFormed();
 }
 
-/** Whether what a node says about itself can be kept. */
+/** Whether a node's reported capabilities are within the limits of the state. */
 export const capabilitiesFit = fitOf(nodeCapabilities);
 
 export function sessionOpen(state: CellState, index: LogIndex, command: SessionOpen): Applied {
@@ -93,7 +96,10 @@ export function sessionOpen(state: CellState, index: LogIndex, command: SessionO
   return { reply: { type: 'session', session: session.id }, events };
 }
 
-/** Names outlive sessions, so that a finished run can still say where it was executed. */
+/**
+ * Records a node's name. Names outlive sessions, so that a finished run can still show where it
+ * ran.
+ */
 function rememberName(state: CellState, node: NodeId, name: string): void {
   const { nodeNames } = state;
   nodeNames.delete(node);
@@ -104,8 +110,9 @@ function rememberName(state: CellState, node: NodeId, name: string): void {
 }
 
 /**
- * A claim that the node still executes goes to its new session under the same fence, unless the module ended, was
- * claimed by another, or this very execution was already counted: a short loss of contact must not restart long work.
+ * Moves a claim that a reconnecting node is still running to its new session, with the same fence,
+ * so that a short loss of contact does not restart long work. Does nothing if the module has ended,
+ * was claimed by another node, or this execution was already counted.
  */
 function maybeClaimAgain(
   state: CellState,
@@ -131,7 +138,8 @@ function maybeClaimAgain(
     moveClaim(state, record, fence, session);
     setPhase(state, record, 'claimed', sentence('reconnected'));
   } else {
-    // Given to another meanwhile. By then its own node has killed it; if not, it is told to stop.
+    // Another claim may have taken the permit. By then this node has killed the execution; if not,
+    // the leader stops it.
     if (!mayTake(state, record)) return;
     takeBackLoss(state, record);
     setClaim(state, record, session, fence, sentence('reconnected'));
@@ -140,7 +148,11 @@ function maybeClaimAgain(
   events.push(moduleEvent(state, record));
 }
 
-/** `lost`: the claims count as losses. `returned`: the node lives and does not execute them, so nothing is counted. */
+/**
+ * Closes a session and requeues its modules.
+ * @param claims `lost` counts a loss for each module. `returned` counts nothing, because the node
+ * is alive and no longer runs them.
+ */
 function closeSession(
   state: CellState,
   session: SessionRecord,
@@ -148,11 +160,11 @@ function closeSession(
   claims: 'lost' | 'returned',
   events: CellEvent[],
 ): void {
-  // By fence, not in the order of the map, which differs after a restore.
+  // Sort by fence, because the order of the map differs after a snapshot is restored.
   const held = [...session.claims].sort(([a], [b]) => a - b);
   const note = sentence(claims === 'lost' ? 'nodeLost' : 'notRunning', { node: session.name });
   for (const [fence, module] of held) {
-    // Another one's loss was the last straw, and ended this one, too.
+    // Losing an earlier claim may have failed a module with POISON, which can end this claim too.
     if (!session.claims.has(fence)) continue;
     if (isOneOfTwo(module, fence)) {
       endOneOfTwo(state, module, fence, claims === 'lost', note, events);
@@ -198,7 +210,7 @@ export function sessionExpire(state: CellState, { session: id, reason }: Session
     return { reply: refuse('REQUEST_INVALID', `session ${id} is not open`), events: [] };
   const events: CellEvent[] = [];
   closeSession(state, session, reason, reason === 'left' ? 'returned' : 'lost', events);
-  // Leaving drains first; who comes back comes to work.
+  // A node drains itself before it leaves, but should accept work when it returns.
   if (reason === 'left') events.push(...undrainDeparted(state, session.nodeId));
   return { reply: ok, events };
 }

@@ -1,6 +1,7 @@
 /**
- * Submit, in one entry or in parts: a new run, once per request key. What takes long for a large one (decoding, checking,
- * making the records) comes first, in slices, and changes nothing; the change itself is made at once, at the end.
+ * The commands `submit` and `submitPart`, which create at most one run per request key. The slow
+ * work for a large run (decoding, validating, building the records) happens first, in slices,
+ * without changing the state. The state then changes in a single step.
  */
 import { assert } from '../../lib/assert.ts';
 import { runOfEntry, type LogIndex } from '../../lib/ids.ts';
@@ -26,7 +27,7 @@ import { isFinal, timeAfter, type CellState, type RunRecord } from '../state/sta
 import type { CellEvent, Command, Reply, RunSpec } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 
-/** The run as it will be, which nothing refers to yet, or why there will be none. */
+/** A new run that is not part of the state yet, or the reason why it is refused. */
 export type PreparedRun = RunRecord | SpecProblem;
 
 type Submit = Extract<Command, { type: 'submit' }>;
@@ -38,8 +39,9 @@ function refused(reply: Reply): Applied {
 }
 
 /**
- * Everything about entry `index` that can be done before it is applied. `state` is that before the entry, and must stay so
- * until it is applied. @returns undefined when the entry makes no run, or needs no more than a look to be refused.
+ * Does the work for entry `index` that does not change the state. `state` must stay unchanged until
+ * the entry is applied.
+ * @returns undefined if the entry creates no run, or can be refused without decoding it.
  */
 export function* prepareSubmit(
   state: CellState,
@@ -97,7 +99,7 @@ function* prepareSpec(
   );
 }
 
-/** Bytes that are copied in one step. */
+/** The number of bytes copied per `Slice` step. */
 const COPIED_PER_STEP = 64;
 
 function* joined(parts: readonly Uint8Array[], slice: Slice): Generator<undefined, Uint8Array> {
@@ -111,7 +113,10 @@ function* joined(parts: readonly Uint8Array[], slice: Slice): Generator<undefine
   return whole;
 }
 
-/** The run number is the index of this entry. A refused key may be used again. */
+/**
+ * Adds a prepared run to the state. Its number is the index of this entry. The key of a refused
+ * request may be used again.
+ */
 export function submit(
   state: CellState,
   { requestKey, legacyKeys }: Submit | SubmitPart | Rerun,
@@ -157,8 +162,9 @@ export function submit(
 }
 
 /**
- * A run has come into its group: those that wait there make room, and with `cancel-in-progress` the one that is under way,
- * which cleans up to its end. The newest first, so that nobody gets its turn only to lose it.
+ * Cancels the runs that a new run replaces in its concurrency group: the waiting ones, and with
+ * `cancel-in-progress` the running one, which still cleans up. The newest is cancelled first, so
+ * that no run gets its turn only to be cancelled.
  */
 function replaceOthers(state: CellState, run: RunRecord, events: CellEvent[]): void {
   const { concurrency } = run.spec;
@@ -174,7 +180,10 @@ function replaceOthers(state: CellState, run: RunRecord, events: CellEvent[]): v
   }
 }
 
-/** @param prepared when this is the last part. */
+/**
+ * Stores one part of a large submit, and creates the run after the last part.
+ * @param prepared Set for the last part.
+ */
 export function submitPart(
   state: CellState,
   command: SubmitPart,
@@ -190,7 +199,7 @@ export function submitPart(
   return submit(state, command, prepared);
 }
 
-/** Of a run that is run again: what need not be. */
+/** Returns the events for the items and results that a rerun reused from the previous run. */
 function takenOver(state: CellState, run: RunRecord): CellEvent[] {
   if (run.rerunOf === 0) return [];
   const expanded = Array.from(run.expansions.values(), ({ template, first, count }): CellEvent => ({

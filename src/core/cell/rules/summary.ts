@@ -1,4 +1,4 @@
-/** What is kept of a run that has ended. */
+/** Reduces a finished run to the summary that the cell keeps. */
 import { jsonText, utf8Length } from '../../lib/json-text.ts';
 import { forgetResult } from './cache.ts';
 import { SUMMARY_TAILS_LENGTH_MAX, SUMMARY_VALUES_BYTES_MAX } from '../spec/limits.ts';
@@ -19,8 +19,9 @@ export function valuesBytes(outcome: Outcome | null): number {
 }
 
 /**
- * Reduces a run that just ended: the spec to names, needs and parameters; values and tails to a budget per run. Tails of
- * failed modules are kept before those of succeeded ones, since they say why.
+ * Reduces a run that has just finished. The spec shrinks to names, dependencies and parameters, and
+ * output values and log tails are cut to a budget per run. Tails of failed modules have priority,
+ * because they explain the failure.
  */
 export function summarise(state: CellState, run: RunRecord): void {
   keepSource(state, run);
@@ -67,7 +68,10 @@ export function summarise(state: CellState, run: RunRecord): void {
   }
 }
 
-/** @returns what is kept, at most `budget`. */
+/**
+ * Applies `cut` to each outcome that does not fit into the budget.
+ * @returns The total size kept.
+ */
 function cutOutcomes(
   state: CellState,
   modules: readonly ModuleRecord[],

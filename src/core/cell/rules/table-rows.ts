@@ -36,7 +36,9 @@ export function put(state: CellState, command: Put): Applied {
   return { reply, events: reply === ok ? changed(state, name, [key]) : [] };
 }
 
-/** Writes to a table that is not one of the cell's own, too: the pauses of a run are such a table. */
+/**
+ * Writes a row to any table, including one that is not cluster-wide, such as the pauses of a run.
+ */
 export function putRow(
   table: Table,
   { kind, keysMax }: TableDefinition,
@@ -80,7 +82,7 @@ export function mergeTables(state: CellState, other: Tables): CellEvent[] {
   });
 }
 
-/** A command that was proposed without a write id is identified by its place in the log. */
+/** Returns a command's write id. A command without one is identified by its position in the log. */
 export function writeOf(state: CellState, { write }: { readonly write?: string }): string {
   return write ?? `${state.cellId} ${state.appliedIndex}`;
 }

@@ -8,7 +8,10 @@ import type { ForeignResult, RunRecord, Writable } from '../state/state.ts';
 import { readTable, tablePlain } from '../tables/snapshot.ts';
 import { resultKey } from '../rules/foreign-results.ts';
 
-/** @returns undefined when all of them have their defaults, as in most runs. */
+/**
+ * Encodes the merge fields of a run.
+ * @returns undefined if all of them have their defaults, as in most runs.
+ */
 export function mergeFieldsPlain(run: RunRecord): Plain | undefined {
   const { legacyKeyPrefix, turn, pauses, deferred } = run;
   if (legacyKeyPrefix === '' && turn === 0 && pauses === null && deferred === null)

@@ -1,6 +1,6 @@
 /**
- * Rebuilds a cell from its sections. Trusts nothing: a snapshot that contradicts itself is LOG_DAMAGED, and one of a
- * format that is not known yet LOG_NEWER.
+ * Rebuilds a cell from the sections of a snapshot, and validates everything. An inconsistent
+ * snapshot raises LOG_DAMAGED, and one in an unknown newer format raises LOG_NEWER.
  */
 import { readCheckpointPlain } from '../rules/checkpoints.ts';
 import { countUnmet, isDone } from '../state/conditions.ts';
@@ -69,9 +69,10 @@ import { readWrites } from '../state/writes.ts';
 import { nextWave, restPhase } from '../state/waves.ts';
 
 /**
- * @param header as made by `toSections`.
- * @param runs the plain form of each of its run sections, in any order.
- * @throws SkeinError LOG_DAMAGED when they do not make a state that the reducer could have reached, LOG_NEWER
+ * Restores a cell from a snapshot.
+ * @param header The header that `toSections` produced.
+ * @param runs The encoded run sections, in any order.
+ * @throws SkeinError LOG_DAMAGED if the reducer could not have reached this state, or LOG_NEWER.
  */
 export function fromSections(header: Plain, runs: readonly Plain[], hooks: CellHooks): CellState {
   const state = createCell(hooks);
@@ -86,7 +87,7 @@ export function fromSections(header: Plain, runs: readonly Plain[], hooks: CellH
     derive(state);
   } catch (error) {
     if (error instanceof SkeinError) throw error;
-    // A shape that no check above names: still damage, not a bug of the reader.
+    // Malformed data that no explicit check catches is still damage, not a bug in this reader.
     throw new SkeinError(
       'LOG_DAMAGED',
       'snapshot: it does not have the form of a cell',
@@ -97,7 +98,10 @@ export function fromSections(header: Plain, runs: readonly Plain[], hooks: CellH
   return state;
 }
 
-/** A cell as its header alone tells it, without runs. @throws SkeinError as `fromSections` */
+/**
+ * Restores a cell from a snapshot's header alone, without runs.
+ * @throws SkeinError like `fromSections`.
+ */
 export function headerOf(header: Plain, hooks: CellHooks): CellState {
   const state = createCell(hooks);
   readHeader(state, new PlainReader(header, 'header'), 'pieces');
@@ -105,9 +109,9 @@ export function headerOf(header: Plain, hooks: CellHooks): CellState {
 }
 
 /**
- * What is left of a snapshot of which parts are damaged: every run that fits the rest. Claims whose session is not known
- * are given up.
- * @throws SkeinError as `fromSections`, if the header cannot be read.
+ * Salvages a partly damaged snapshot, keeping every run that is consistent with the rest. Claims of
+ * unknown sessions are dropped.
+ * @throws SkeinError like `fromSections`, if the header cannot be read.
  */
 export function fromPieces(header: Plain, runs: readonly Plain[], hooks: CellHooks): CellState {
   const attempt = (some: readonly Plain[]): CellState => {
@@ -131,7 +135,8 @@ export function fromPieces(header: Plain, runs: readonly Plain[], hooks: CellHoo
       return false;
     }
   };
-  // Each look reads the header, which may be long, and few runs are wrong: halves that fit are not looked at further.
+  // Bisect to find the damaged runs, because they are few and every attempt rereads the possibly
+  // large header.
   const fitting = (some: readonly Plain[]): readonly Plain[] => {
     if (fits(some)) return some;
     if (some.length <= 1) return [];
@@ -144,7 +149,7 @@ export function fromPieces(header: Plain, runs: readonly Plain[], hooks: CellHoo
   return attempt(inOrder(fitting(runs)));
 }
 
-/** Sections begin with the number of their run. */
+/** Sorts run sections by run number, which is their first field. */
 function inOrder(runs: readonly Plain[]): readonly Plain[] {
   const numberOf = (run: Plain): number => new PlainReader(run, 'run').count();
   return runs.toSorted((a, b) => numberOf(a) - numberOf(b));
@@ -164,8 +169,9 @@ function* each(list: readonly Plain[], what: string): Generator<PlainReader> {
 }
 
 /**
- * @param of `pieces`: what names modules of runs that may be lost is left out.
- * @returns the number of runs that the snapshot has.
+ * Reads a snapshot's header into `state`.
+ * @param of `pieces` skips claims that refer to runs, since those may be lost.
+ * @returns The number of runs in the snapshot.
  */
 function readHeader(
   state: CellState,
@@ -240,7 +246,10 @@ function readFormat(reader: PlainReader): number {
   return format;
 }
 
-/** What is not known yet is no damage: a newer version wrote it, and can read it. */
+/**
+ * Returns the error for a snapshot from a newer version. The snapshot is not damaged, since that
+ * version can read it.
+ */
 function newer(what: string): SkeinError {
   return new SkeinError(
     'LOG_NEWER',
@@ -325,17 +334,17 @@ function pick<T>(values: readonly T[], ordinal: number, what: string): T {
   return value;
 }
 
-/** Where a run was submitted, and the number that it gets here. */
+/** The origin of an imported run, and its number in this cell. */
 export interface Place {
   readonly home: Home;
   readonly number: RunNumber;
 }
 
-/** An index that no log reaches. */
+/** An index higher than any log can reach. */
 const INDEX_MAX = 2 ** 41 - 1;
 
 /**
- * A run as another cell keeps it. Nobody has a claim of it.
+ * Decodes a run from another cell's snapshot section, and drops its claims.
  * @throws SkeinError LOG_DAMAGED
  */
 export function readForeignRun(
@@ -356,15 +365,15 @@ export function readForeignRun(
   }
   for (const module of run.modules)
     if (module.phase === 'ready' || module.phase === 'waiting') setPhase(module, restPhase(module));
-  // What it was run again of, and by whom it is shared, is told by its new cell.
+  // `rerunOf` is a run number of the source cell, which has no meaning in this cell.
   return Object.assign(run, { rerunOf: 0, rerunOfId: '' });
 }
 
-/** A run of another cell becomes one of this one. */
+/** Adds a run from another cell to the state. */
 export function insertRun(state: CellState, run: RunRecord): void {
   Object.assign(run, { revision: state.appliedIndex, shared: !isRunFinal(run.phase) });
   state.runs.set(run.number, run);
-  // Of work that both cells have done the result here stands.
+  // If both cells have cached the same work, the local result keeps the cache key.
   const keys = new Set<string>();
   for (const module of run.modules as readonly Writable<ModuleRecord>[]) {
     const { cacheKey, phase } = module;
@@ -466,7 +475,11 @@ function readUnconfirmed({ number, phase, modules, unconfirmed }: RunRecord, ind
   unconfirmed.add(index);
 }
 
-/** @param modulesMax what the run has of them: no records are made beyond that. */
+/**
+ * Recreates the items of a run's `foreach` modules.
+ * @param modulesMax The number of modules in the section, which bounds how many records are
+ * created.
+ */
 function readExpansions(run: RunRecord, list: readonly Plain[], modulesMax: number): void {
   for (const item of each(list, 'expansion')) {
     const template = run.modules[item.count()];
@@ -586,7 +599,10 @@ function setPhase(module: ModuleRecord, phase: ModulePhase): void {
   (module as Writable<ModuleRecord>).phase = phase;
 }
 
-/** Everything that follows from the rest, checked against it where the two could disagree. */
+/**
+ * Rebuilds all derived fields, and checks them against the stored fields where the two could
+ * disagree.
+ */
 function derive(state: CellState): void {
   let awaitingCopies = 0;
   for (const run of state.runs.values()) {
@@ -639,14 +655,16 @@ function deriveModule(state: CellState, run: RunRecord, module: ModuleRecord): v
       );
     state.cache.set(module.cacheKey, module);
   }
-  // What is claimed goes on when something that it needs, or an earlier wave, is open again.
+  // Claimed modules are exempt, because they keep running when a dependency or an earlier wave
+  // reopens.
   if (
     (module.phase === 'waiting' || module.phase === 'ready') &&
     module.phase !== restPhase(module)
   )
     throw damaged(`${where} is ${module.phase} with ${module.waitingOn} needs open`);
   if (isItem) deriveItem(module, where);
-  // Of a finished run it is not known any more who had items.
+  // A finished run's spec no longer records which modules had `foreach`, so only the phase is
+  // checked.
   else if (module.phase === 'expanded' && !run.expansions.has(module.index))
     throw damaged(`${where} has no items`);
   if ((module.phase === 'claimed') !== (module.session !== 0))

@@ -1,6 +1,7 @@
 /**
- * Snapshot and hash of a cell, over one plain form: a header, and one section per run, so that only runs that changed
- * are encoded again. Derived fields are left out and rebuilt by `restore.ts`.
+ * Encodes a cell for snapshots and for the state hash. The encoded form has a header and one
+ * section per run, so only changed runs need to be encoded again. Derived fields are omitted, and
+ * `restore.ts` rebuilds them.
  */
 import { assert } from '../../lib/assert.ts';
 import { Hasher } from '../../lib/hash.ts';
@@ -33,17 +34,23 @@ export { fromPieces, fromSections } from './restore.ts';
 
 export interface RunSection {
   readonly run: RunNumber;
-  /** Same revision, same plain form: bytes encoded before can be used again. */
+  /**
+   * While the revision is unchanged, so is the section, and its previously encoded bytes can be
+   * reused.
+   */
   readonly revision: LogIndex;
-  /** Call before the next `apply`: it reads the live state, and a section that moved on would not fit its header. */
+  /**
+   * Encodes the section. Call it before the next `apply`, because it reads the live state and must
+   * match the header.
+   */
   readonly plain: () => Plain;
-  /** The same in slices; all of them before the next `apply`. */
+  /** Like `plain`, but in slices. All slices must run before the next `apply`. */
   readonly plainInSlices: (slice: Slice) => Generator<undefined, Plain>;
 }
 
 export interface Sections {
   readonly header: Plain;
-  /** By run number. */
+  /** The run sections, ordered by run number. */
   readonly runs: readonly RunSection[];
 }
 
@@ -108,7 +115,10 @@ function headerPlain(state: CellState): Plain {
   ];
 }
 
-/** Fields that later levels appended. A cell that uses none of them is encoded as older versions do. */
+/**
+ * Encodes the fields that later levels appended. A cell that uses none of them is encoded exactly
+ * as in older versions.
+ */
 function optionalPlain(state: CellState): Plain[] {
   const kin = kinPlain(state);
   if (state.sharedRevision === 0 && state.writes.size === 0) return kin;
@@ -124,13 +134,14 @@ function pausePlain(pause: Pause | null): Plain {
   return pause === null ? null : [pause.reason, pause.at];
 }
 
-/** Steps (`Slice`) for the plain form of a module. */
+/** The `Slice` steps charged for encoding one module. */
 const MODULE_STEPS = 10;
 
 function* runPlain(run: RunRecord, slice: Slice): Generator<undefined, Plain> {
   const spec = yield* specPlain(run.spec, run.summary, slice);
   const modules: Plain[] = [];
-  // Names of nodes are long, and few nodes hold the files of many modules.
+  // Holders are stored as indexes into a table, because node ids are long and repeat across many
+  // modules.
   const nodes = new Map<NodeId, number>();
   const numberOf = (node: NodeId): number => {
     const known = nodes.get(node) ?? nodes.size;
@@ -167,14 +178,17 @@ function* runPlain(run: RunRecord, slice: Slice): Generator<undefined, Plain> {
 
 function flowPlain({ standings, answers, ending }: Flow): Plain {
   return [
-    // It changes while this is written.
+    // Copy the array, because the state may change while the snapshot is being written.
     standings.slice(),
     [...answers].flat(),
     ending === null ? null : [ending.phase === 'failed', ending.reason, ending.cancelled],
   ];
 }
 
-/** A module that nothing has happened to yet, in this run or in the one that it runs again, is its phase alone. */
+/**
+ * Encodes a module. One that is still untouched, with no checkpoint from a previous run, is encoded
+ * as just its phase.
+ */
 function modulePlain(module: ModuleRecord, numberOf: (node: NodeId) => number): Plain {
   const phase = phaseOrdinal[module.phase];
   if (
@@ -228,7 +242,10 @@ function modulePlain(module: ModuleRecord, numberOf: (node: NodeId) => number): 
   ];
 }
 
-/** Nothing in cells below level 2, which older versions read; no memory below level 3. */
+/**
+ * Encodes the optional trailing fields of a module. So that older versions can read the snapshot,
+ * there are none below level 2, and no `memoryRaised` below level 3.
+ */
 function restPlain({ readyAt, past, memoryRaised }: ModuleRecord): Plain[] {
   if (readyAt === 0 && past.length === 0 && memoryRaised === 0) return [];
   return [readyAt, past.map(pastPlain), ...(memoryRaised === 0 ? [] : [memoryRaised])];
@@ -252,8 +269,8 @@ function pastPlain(execution: PastExecution): Plain {
 }
 
 /**
- * Hash of all that a snapshot would hold, 32 hex digits: equal on all replicas that applied the same log. The parts of
- * runs that did not change since the last call are not walked again.
+ * Returns a hash of everything that a snapshot would contain, as 32 hex digits. It is equal on all
+ * replicas that applied the same log. Digests of unchanged runs are reused from the previous call.
  */
 export function stateHash(state: CellState): string {
   const hasher = new Hasher();

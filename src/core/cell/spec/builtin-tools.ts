@@ -1,15 +1,23 @@
-/** What Skein itself can do, where not every version can. Nodes offer it as tools, and so nobody else is given such a module. */
+/**
+ * Features of Skein that not every version has. Nodes advertise them as tools, so a module that
+ * needs one is never assigned to an older node.
+ */
 
-/** Files beside a pipeline are put into the work folder (`source.ts`). */
+/** The node can copy a pipeline's source files into the working directory (`source.ts`). */
 export const SOURCE_TOOL = 'skein:source';
 
-/** The words of level 3 that say how a module is executed (`versioned-fields.ts`). */
+/**
+ * The node understands the level-3 fields that affect how a module runs (`versioned-fields.ts`).
+ */
 export const LEVEL_3_TOOL = 'skein:level-3';
 
-/** As nodes offer it. Without a version: a result that is there already stands for one of any version (`cache`). */
+/**
+ * The built-in tools as nodes advertise them. They have no version, so that cached results stay
+ * valid across upgrades.
+ */
 export const ownTools: Readonly<Record<string, string>> = { [SOURCE_TOOL]: '', [LEVEL_3_TOOL]: '' };
 
-/** No program has such a name. */
+/** Whether a tool name is built in. No real program has such a name. */
 export function isOwnTool(name: string): boolean {
   return Object.hasOwn(ownTools, name);
 }

@@ -1,9 +1,10 @@
 /**
- * What an entry of the log asks the cell to do. Each command is declared once: its type follows from that, and so do its
- * bytes (`protocol/command-codec.ts`). `now` is the wall clock of the leader that proposed it, in ms.
+ * The commands that log entries carry. Each is declared once, and both its type and its encoding
+ * (`protocol/command-codec.ts`) are derived from the declaration. `now` is the wall-clock time of
+ * the proposing leader, in ms.
  *
- * Commands are numbered in this order, and their fields are written in theirs: a new command goes to the end, and a new
- * field to the end of its command, as `added(…)`. Both are proposed only when the level of the cell allows it.
+ * Commands and their fields are encoded by position. Add a new command at the end, and a new field
+ * at the end of its command, as `added(…)`. Propose either only when the cell's level allows it.
  */
 import type { Capabilities } from '../../../records/capabilities.ts';
 import {
@@ -29,7 +30,7 @@ import {
 } from './limits.ts';
 import type { FilesRef, Outcome, RunSpec } from './run-types.ts';
 
-/** Characters of a reason that somebody gave; the cell keeps fewer. */
+/** The maximum length of a user-supplied reason in a command. The state stores a shorter prefix. */
 const REASON_LENGTH_MAX = 4096;
 
 const count = whole(0, Number.MAX_SAFE_INTEGER);
@@ -42,72 +43,92 @@ const run = whole<RunNumber>(0, Number.MAX_SAFE_INTEGER);
 const session = whole<SessionId>(0, Number.MAX_SAFE_INTEGER);
 /** Identifies a write, so that a resent copy is applied only once (`writes.ts`). */
 const write = added(5, name);
-/** An older node works for the cell, so the run gets idempotency keys that such a node can compute. */
+/**
+ * Set if the cell has a node of an older version, so that the run gets idempotency keys that such a
+ * node can compute.
+ */
 const legacyKeys = added(5, flag);
 
-/** A claim of a module under its fence, which names one execution. */
+/** A claim on a module. The fence identifies one execution. */
 export interface RunningClaim {
   readonly run: RunNumber;
   readonly module: number;
   readonly fence: Fence;
 }
 
-/** A module that is to be claimed by a session. */
+/** A request to assign a module to a session. */
 export interface ClaimItem {
   readonly run: RunNumber;
   readonly module: number;
   readonly session: SessionId;
 }
 
-/** The result of an execution, on its way into the log. */
+/** The result of an execution, as proposed to the log. */
 export interface ResultItem {
   readonly run: RunNumber;
   readonly module: number;
   readonly generation: number;
   readonly fence: Fence;
-  /** Hash of what it worked on, so that a result of other inputs is refused. */
+  /**
+   * The hash of the inputs that the execution used, so that a result for outdated inputs can be
+   * rejected.
+   */
   readonly inputsHash: string;
   readonly outcome: Outcome;
-  /** Nodes that have all files of the outcome on their disks, synced. @default none */
+  /**
+   * The nodes that have synced all files of the outcome to disk.
+   * @default none
+   */
   readonly holders?: readonly NodeId[];
-  /** Nodes that were asked for a copy and had no room, or did not make it in time. @default none */
+  /**
+   * The nodes that could not store a copy, because they were out of disk space or too slow.
+   * @default none
+   */
   readonly unable?: readonly NodeId[];
 }
 
-/** The files that a module left in this generation are lost: no node has them any more. */
+/** Identifies a generation of a module whose output files no node has any more. */
 export interface LostItem {
   readonly run: RunNumber;
   readonly module: number;
   readonly generation: number;
 }
 
-/** The files that a module left in this generation are on the disk of this node, or not any more. */
+/** Records that a node has (`on`) or no longer has the files of a generation of a module. */
 const holderItem = struct({ run, module: count, generation: count, node, on: flag });
 export type HolderItem = Infer<typeof holderItem>;
 
 /**
- * Why a claim ends without a result. `declined`: the node had no room for it. `released`: the node handed it back, for example
- * since it leaves. `lost`: contact with the node was lost, which counts as a loss. `timeout`: no result came in time.
+ * Why a claim ended without a result.
+ * - `declined`: the node had no capacity for it.
+ * - `released`: the node gave it up, for example because it is shutting down.
+ * - `lost`: contact with the node was lost, which counts as a loss.
+ * - `timeout`: no result arrived in time.
  */
 const releaseReason = choice('declined', 'released', 'lost', 'timeout');
 export type ReleaseReason = Infer<typeof releaseReason>;
 
-/** The answer to the condition of one module, which holds while what the module needs is what it was evaluated with. */
+/**
+ * The result of a module's `if` condition. It is valid only while the module's inputs match
+ * `inputsHash`.
+ */
 const decision = (bytes: ByHandShape<Uint8Array>) =>
   struct({
     run,
     module: count,
     inputsHash: name,
-    /** Bits: the standings of its needs under which it is executed (`conditions.ts`). */
+    /** A bit mask of the dependency statuses under which the module runs (`conditions.ts`). */
     under: count,
-    /** The same of each item, where they differ; empty: all as the module. */
+    /** One such mask per item, or empty if all items have the module's mask. */
     items: bytes,
-    /** Why it could not be evaluated, or ''. The module fails then. */
+    /** The error if the condition could not be evaluated, or ''. An error fails the module. */
     problem: reason,
   });
 export type Decision = Infer<ReturnType<typeof decision>>;
 
-/** What commands hold besides plain fields, and what is written by hand since it passes with every module. */
+/**
+ * The fields of commands that have hand-written codecs. Most are on the hot path of every module.
+ */
 export interface CommandParts {
   readonly bytes: ByHandShape<Uint8Array>;
   readonly capabilities: ByHandShape<Capabilities>;
@@ -125,32 +146,32 @@ export type Command = Infer<ReturnType<typeof commandShape>>;
 export function commandShape(parts: CommandParts) {
   const { bytes, capabilities, claim, claims, files, lost, results, running, spec } = parts;
   return union({
-    /** The first entry of each log: it founds the cell. */
+    /** Creates the cell. It is the first entry of every log. */
     genesis: struct({ cellId: cell, clusterName: name, createdAt: time, founder: node }),
-    /** A node begins to take part in the work. Its earlier session ends. */
+    /** Registers a node as a worker, and closes its previous session. */
     sessionOpen: struct({
       now: time,
       node,
-      /** The disk that has its log, '' for a node that never votes. */
+      /** The id of the disk that holds the node's log, or '' for a node that never votes. */
       member: text<MemberId | ''>(NAME_LENGTH_MAX),
       bootId: name,
       name,
       capabilities,
-      /** Claims from an earlier session of the same process that the node still executes. */
+      /** The claims from the same process's previous session that the node is still running. */
       running,
       write,
     }),
-    /** A node takes part no more, so that others get what it had claimed. */
+    /** Closes a node's session, so that its modules can be assigned to other nodes. */
     sessionExpire: struct({
       now: time,
       session,
       reason: choice('silent', 'socket', 'left', 'superseded'),
     }),
-    /** A new run, unless there is one with this request key. */
+    /** Creates a run, unless one with this request key exists. */
     submit: struct({ now: time, requestKey: name, spec, legacyKeys }),
     /**
-     * A part of a Submit that is too large for one entry: `bytes` is a piece of its encoding. The last part makes the
-     * run.
+     * Carries one piece of the encoding of a `submit` that is too large for one entry. The last
+     * part creates the run.
      */
     submitPart: struct({
       now: time,
@@ -160,38 +181,53 @@ export function commandShape(parts: CommandParts) {
       bytes,
       legacyKeys,
     }),
-    /** Ends a run, and with it all that it executes. */
+    /** Cancels a run and stops its executions. */
     cancel: struct({ now: time, run, reason, write }),
-    /** Gives modules to sessions. Each claim gets a fence, or 0 when it is refused. */
+    /** Assigns modules to sessions. Each claim gets a fence, or 0 if it is refused. */
     claimBatch: struct({ now: time, claims }),
-    /** Ends claims that have no result. */
+    /** Ends claims without a result. */
     release: struct({ now: time, reason: releaseReason, claims: running }),
-    /** Records what executions came to. `jitter`, in [0, 1), spreads the waits before their retries. */
+    /**
+     * Records the results of executions. `jitter`, in [0, 1), randomises the delays before retries.
+     */
     results: struct({ now: time, jitter: time, items: results }),
-    /** `on`: the node gets no new work, until it is off. */
+    /** Drains a node (`on`), so that it gets no new work, or undrains it. */
     nodeDrain: struct({ now: time, node, on: flag, write }),
-    /** Forgets finished runs, which are too old or too many. */
+    /** Removes finished runs that exceed the retention limits. */
     retire: struct({ now: time, runs: values(run, ITEMS_PER_ENTRY_MAX) }),
-    /** Ends this cell, whose nodes then join `senior`. Refused while it has a run that the senior one has not. */
+    /**
+     * Closes this cell, whose nodes then join the merge target `senior`. It is refused while the
+     * target lacks any of this cell's runs.
+     */
     close: struct({
       now: time,
       senior: cell,
-      /** The senior one has all runs as they were after this entry. @default there are none */
+      /**
+       * The merge target has imported all runs as of this log index.
+       * @default 0, for a cell without runs
+       */
       upTo: added(3, count),
-      /** The nodes that could lead the senior cell. A node that continues from this log waits for them. */
+      /**
+       * The nodes that could lead the merge target. A node that later continues from this log waits
+       * for them.
+       */
       seniorNodes: added(5, values(node, ITEMS_PER_ENTRY_MAX)),
     }),
-    /** `on`: no more modules of this run are claimed, until it is off. */
+    /** Pauses a run (`on`), so that no more of its modules are claimed, or resumes it. */
     runPause: struct({ now: time, run, on: flag, reason, write }),
-    /** `on`: no more modules of any run are claimed, until it is off. */
+    /** Pauses the queue (`on`), so that no module of any run is claimed, or resumes it. */
     queuePause: struct({ now: time, on: flag, reason, write }),
-    /** Gives claimed modules to a second session each, on another node (`hedges.ts`). Answered as a ClaimBatch. */
+    /**
+     * Starts a second execution of each claimed module on another node (`hedges.ts`). The reply is
+     * that of `claimBatch`.
+     */
     hedgeBatch: struct({ now: time, claims }),
-    /** Takes over results of earlier runs, for ready modules that would do the same work on the node of that session. */
+    /** Completes ready modules from the result cache, using the platform of the given session. */
     reuse: struct({ now: time, claims }),
     /**
-     * Runs a finished run again, as a new one. `failedOnly`: results of modules that succeeded are taken over. `modules`:
-     * so are they here, but for those of the modules at these positions and of all that need them. Answered as a Submit.
+     * Reruns a finished run as a new run. With `failedOnly`, the results of succeeded modules are
+     * reused. `modules` also reuses them, except for the modules at these positions and their
+     * dependants. The reply is that of `submit`.
      */
     rerun: struct({
       now: time,
@@ -201,36 +237,58 @@ export function commandShape(parts: CommandParts) {
       modules: added(0, values(count, MODULES_PER_RUN_MAX), []),
       legacyKeys,
     }),
-    /** Notes copies of files that were made after a result was recorded, or that are gone. */
+    /** Records copies of files that were created or lost after their result was recorded. */
     holders: struct({ now: time, items: list(holderItem, ITEMS_PER_ENTRY_MAX) }),
-    /** Runs modules again, in the next generation, whose files are lost and still needed. */
+    /** Runs modules again, in a new generation, because their files are lost and still needed. */
     invalidate: struct({ now: time, items: lost }),
-    /** Records what an execution has in its checkpoint folder. Only the newest checkpoint of a module is kept. */
+    /**
+     * Records the contents of an execution's checkpoint directory. Only a module's latest
+     * checkpoint is kept.
+     */
     checkpoint: struct({ now: time, claim, inputsHash: name, files }),
     /**
-     * These claims of the session have been executed, and their results wait for copies of their files: `awaitingCopies`
-     * in the state. In the log this command is called `committing`; Raft's commits are something else.
+     * Marks claims whose execution has finished and whose results are waiting for their files to be
+     * replicated (`awaitingCopies` in the state). Despite its name, this command is unrelated to
+     * Raft commits.
      */
     committing: struct({
       now: time,
       session,
       fences: values(whole<Fence>(0, Number.MAX_SAFE_INTEGER), ITEMS_PER_ENTRY_MAX),
     }),
-    /** Every member understands this `LEVEL`: from here on the log may hold what came with it. */
+    /**
+     * Raises the cell's level once every member supports it. The log may then use the features of
+     * that `LEVEL`.
+     */
     level: struct({ now: time, level: count }),
-    /** Forgets a finished run before its time, since somebody asked for it. */
+    /** Removes a finished run early, at a user's request. */
     remove: struct({ now: time, run, write }),
-    /** What conditions came to that also read results and outputs. */
+    /** Records the results of `if` conditions that read the results or outputs of dependencies. */
     decide: struct({ now: time, items: list(decision(bytes), ITEMS_PER_ENTRY_MAX) }),
-    /** Another cell, which has runs of this one, has ended; or what it had given away has. */
+    /**
+     * Records that a diverged cell has closed (`over`), or that its executions have ended too
+     * (`gone`).
+     */
     rival: struct({ now: time, cell, to: choice('over', 'gone'), write }),
-    /** Somebody has seen that a node is off, which could lead another cell. `by`: who says so, or what. */
+    /**
+     * Confirms that a node which could lead a diverged cell is off. `by` names the user or command
+     * that confirmed it.
+     */
     vouch: struct({ now: time, node, by: reason, write }),
-    /** Goes on with the runs that were left to another cell, since somebody says that it is gone for good. */
+    /**
+     * Resumes the runs that were left to a diverged cell, after an operator has declared that cell
+     * permanently lost.
+     */
     insist: struct({ now: time, write }),
-    /** A senior cell takes this one in, and nothing new is begun until it closes; '' when that came to nothing. */
+    /**
+     * Starts a merge into the cell `senior`; no new work starts until this cell closes. An empty
+     * `senior` aborts the merge.
+     */
     move: struct({ now: time, senior: text<CellId | ''>(NAME_LENGTH_MAX), write }),
-    /** A part of what another cell has (`import.ts`). The last one makes it take effect. */
+    /**
+     * Carries one part of a merge chunk from another cell (`import.ts`). The last part imports the
+     * chunk.
+     */
     adopt: struct({ now: time, cell, key: name, part: count, parts: count, bytes }),
     /** Writes a row of a replicated table. `row` names one of several rows of the key, and is usually ''. */
     put: struct({

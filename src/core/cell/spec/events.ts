@@ -2,7 +2,9 @@
 import type { CellId, Cid, Fence, NodeId, RunId, RunNumber, SessionId } from '../../lib/ids.ts';
 
 export type RunPhase = 'queued' | 'running' | 'paused' | 'succeeded' | 'failed' | 'cancelled';
-/** Where a module stands. `expanded`: it has a `foreach`, and its items are being executed. */
+/**
+ * The phase of a module. `expanded` means that it has a `foreach` and its items are in progress.
+ */
 export type ModulePhase =
   | 'waiting'
   | 'ready'
@@ -14,8 +16,8 @@ export type ModulePhase =
   | 'cancelled';
 
 /**
- * What an entry has changed, for the planner, for watchers and for workers. The log alone decides which events there
- * are, and in which order.
+ * A change caused by a log entry, for the planner, watchers and workers. The log alone determines
+ * the events and their order.
  */
 export type CellEvent =
   | {
@@ -41,12 +43,15 @@ export type CellEvent =
       readonly session: SessionId;
       readonly attempt: number;
       readonly at: number;
-      /** Says in words why the module is in this phase, where the phase alone does not: a retry, a lost node. */
+      /**
+       * Why the module is in this phase, such as a retry or a lost node, or ''. Pass it through
+       * `shownNote` for display.
+       */
       readonly note: string;
     }
   /**
-   * A module with `foreach` has its items: the `count` modules from position `first` on. They are ready, without an
-   * event of their own.
+   * A `foreach` module has expanded into the `count` modules from position `first` on. They are
+   * ready, and get no events of their own for that.
    */
   | {
       readonly type: 'expanded';
@@ -57,7 +62,7 @@ export type CellEvent =
       readonly count: number;
       readonly at: number;
     }
-  /** A claim has ended without a result, and its worker is to stop the execution. */
+  /** A claim has ended without a result, and its worker must stop the execution. */
   | {
       readonly type: 'claimEnded';
       readonly run: RunNumber;
@@ -74,8 +79,8 @@ export type CellEvent =
       readonly reason: string;
     }
   /**
-   * The run is forgotten. `asked`: somebody removed it before its time. `blobs`: files that its modules had left, which are
-   * only named in that case.
+   * A run was removed. `asked` is true if a user removed it early; only then does `blobs` list the
+   * files that its modules produced.
    */
   | {
       readonly type: 'runRetired';
@@ -93,20 +98,23 @@ export type CellEvent =
       readonly at: number;
     }
   | { readonly type: 'queuePaused'; readonly on: boolean; readonly at: number }
-  /** Nothing is left of the runs of its group that it waited for. */
+  /** A run is no longer waiting for other runs of its concurrency group. */
   | {
       readonly type: 'runTurn';
       readonly run: RunNumber;
       readonly runId: RunId;
       readonly at: number;
     }
-  /** Another cell has told what became of this run there: it may be new here, or in any phase. */
+  /** A merge has added or changed a run. The run may be in any phase. */
   | { readonly type: 'runAdopted'; readonly run: RunNumber }
-  /** What other cells may still execute is not what it was, and so what waits for them here. */
+  /**
+   * The diverged cells or the order of a group have changed, so waiting modules may have become
+   * claimable.
+   */
   | { readonly type: 'rivals'; readonly at: number }
   /**
-   * `on`: a hedge was claimed under this fence. Else the execution under this fence, one of two, has ended, and the
-   * other goes on.
+   * If `on`, a hedge was claimed with this fence. Otherwise the execution with this fence has
+   * ended, and the module's other execution continues.
    */
   | {
       readonly type: 'hedge';
@@ -121,12 +129,15 @@ export type CellEvent =
     }
   /** A checkpoint of a module was recorded. */
   | { readonly type: 'checkpointed'; readonly run: RunNumber; readonly module: number }
-  /** A claim has given its room back, since its execution is over and only copies of its files are awaited. */
+  /**
+   * A claim has released its resources, because its execution has finished and only the replication
+   * of its files is pending.
+   */
   | {
       readonly type: 'awaitingCopies';
       readonly run: RunNumber;
       readonly module: number;
       readonly fence: Fence;
     }
-  /** This cell has ended, and its nodes join `senior`. */
+  /** This cell has closed, and its nodes join the merge target `senior`. */
   | { readonly type: 'closed'; readonly senior: CellId };

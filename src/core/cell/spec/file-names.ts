@@ -1,4 +1,7 @@
-/** What people call the files that a `foreach` goes over. The log keeps these names, and none of other files. */
+/**
+ * Display names for the files that a `foreach` iterates over. The log stores these names, but not
+ * those of other files in a tree.
+ */
 import { own } from '../../lib/own.ts';
 import {
   ITEM_NAME_LENGTH_MAX,
@@ -7,7 +10,10 @@ import {
 } from './limits.ts';
 import type { Outcome } from './types.ts';
 
-/** One a line, with folders only where the same name is there twice. @param paths in the order of the list. */
+/**
+ * Returns one name per line. A name includes its directory only if it would be ambiguous otherwise.
+ * @param paths The paths in list order.
+ */
 export function fileNames(paths: readonly string[]): string {
   const bare = paths.map((path) => path.slice(path.lastIndexOf('/') + 1));
   const counts = new Map<string, number>();
@@ -20,13 +26,16 @@ export function fileNames(paths: readonly string[]): string {
     .join('\n');
 }
 
-/** The end of a file name tells more than its beginning. */
+/** Shortens a file name from the front, because its end is usually more informative. */
 export function shortened(name: string, max: number): string {
   const plain = name.replaceAll(/[\p{Cc}\s]+/gu, ' ');
   return (plain.length <= max ? plain : `…${plain.slice(1 - max)}`).toWellFormed();
 }
 
-/** Those that a result names and that fit its files. */
+/**
+ * Returns the file names that a result reports for the outputs in `due`. Lists that are invalid or
+ * do not match the file count are dropped.
+ */
 export function keptNames(due: readonly string[], { names, files }: Outcome): Outcome['names'] {
   const kept = due.flatMap((output): [string, string][] => {
     const text = own(names, output);

@@ -1,4 +1,6 @@
-/** Files that modules take and leave, as far as the log knows them: names and digests, never bytes. */
+/**
+ * The input and output files of modules as the log records them: names and digests, never contents.
+ */
 import { Hasher } from '../../lib/hash.ts';
 import { damaged, PlainReader, type Plain } from '../../lib/plain.ts';
 import type { Cid } from '../../lib/ids.ts';
@@ -37,19 +39,19 @@ export function filesOf(spec: ModuleSpec): ModuleFiles {
 /** A blob that a run refers to. */
 export interface BlobRef {
   readonly cid: Cid;
-  /** It lists files, each of which is a blob that the run refers to as well. */
+  /** Whether the blob lists files. Each listed file is a blob that the run refers to as well. */
   readonly tree: boolean;
 }
 
-/** The blobs that files are named by: of a tree also the one with what is known besides its list. */
+/** Yields the blobs of a file reference, including the details blob of a tree. */
 export function* blobsOf({ kind, cid, details }: FilesRef): Generator<BlobRef> {
   yield { cid, tree: kind === 'tree' };
   if (details !== undefined) yield { cid: details.cid, tree: false };
 }
 
 /**
- * The tree as it is put on a disk. Its list also names what lies behind links to folders, under their paths, for nodes that
- * make no links: that is there already.
+ * Returns the entries of a tree that must be written to disk. A tree also lists the paths behind
+ * directory symlinks, for nodes that cannot create links; those are omitted.
  */
 export function withoutLinked({ files, folders }: FileTree): FileTree {
   const links = new Set(folders.flatMap(({ path, link }) => (link === undefined ? [] : [path])));
@@ -62,18 +64,18 @@ export function withoutLinked({ files, folders }: FileTree): FileTree {
   return { files: files.filter(isItself), folders: folders.filter(isItself) };
 }
 
-/** The blobs of all outputs of a module. */
+/** Returns the blobs of all outputs of a module. */
 export function blobsOfOutcome(outcome: Outcome | null): BlobRef[] {
   return Object.values(outcome?.files ?? {}).flatMap((files) => [...blobsOf(files)]);
 }
 
-/** The only file of what is no tree, as a list would have it. */
+/** Converts a reference to a single file into a tree entry. */
 export function fileOf({ kind, cid, name, size, marks }: FilesRef): BlobFile {
   const file = { path: name, cid, size, executable: kind === 'program' };
   return marks === undefined ? file : { ...file, marks };
 }
 
-/** @returns the files that are the value of a parameter; undefined for any other value. */
+/** Returns the files that a parameter refers to, or undefined if it has any other value. */
 export function filesOfParam(
   params: Readonly<Record<string, unknown>>,
   name: string,
@@ -109,7 +111,10 @@ export function filesOfParam(
   return isSound(ref) ? ref : undefined;
 }
 
-/** What came with a run, by parameter: also when it has finished, and whether or not a module takes it. */
+/**
+ * Returns the files submitted with a run, by parameter name, whether or not a module uses them.
+ * This also works for finished runs.
+ */
 export function submittedFiles(
   params: Readonly<Record<string, unknown>>,
 ): ReadonlyMap<string, FilesRef> {
@@ -121,17 +126,20 @@ export function submittedFiles(
   return found;
 }
 
-/** @returns the blob that a bundle is; undefined for one that lies in the log. */
+/** Returns the blob of a bundle, or undefined if the bundle is stored inline in the log. */
 export function bundleBlob(bundles: RunSpec['bundles'], name: string): FilesRef | undefined {
   return filesOfParam(bundles, name);
 }
 
-/** Of the bundles of a run those that are blobs. */
+/** Returns the bundles of a run that are stored as blobs. */
 export function bundleBlobs(bundles: RunSpec['bundles']): ReadonlyMap<string, FilesRef> {
   return submittedFiles(bundles);
 }
 
-/** All that came with a run and does not lie in the log: files of its parameters, and large bundles. */
+/**
+ * Yields everything that was submitted with a run but is not stored in the log: file parameters and
+ * large bundles.
+ */
 export function* broughtFiles({
   params,
   bundles,
@@ -141,8 +149,9 @@ export function* broughtFiles({
 }
 
 /**
- * @returns what is wrong between a module and the rest of its run: an input of a module that is no need, of an output that
- * is not declared, or of a parameter that is no files; or ''.
+ * Checks that each input of a module refers to a declared output of a dependency, or to a file
+ * parameter.
+ * @returns The error message, or ''.
  */
 export function inputsProblem(
   { modules, params }: Pick<RunSpec, 'modules' | 'params'>,
@@ -165,8 +174,8 @@ export function inputsProblem(
 }
 
 /**
- * What a worker reports must fit what was declared: no more, no less, each name one that can be kept.
- * @returns why it cannot be kept, or ''.
+ * Checks that a worker reported exactly the declared file outputs, each with a valid reference.
+ * @returns The error message, or ''.
  */
 export function filesProblem(spec: ModuleSpec, files: Outcome['files']): string {
   const { outputs } = filesOf(spec);
@@ -181,7 +190,7 @@ export function filesProblem(spec: ModuleSpec, files: Outcome['files']): string 
   return '';
 }
 
-/** Of what a module left that failed: what fits its declaration, if that is wanted. */
+/** Returns the valid, declared outputs of a failed module, if it has `outputs-on-failure`. */
 export function filesOfFailure(
   { files, outputsOnFailure }: ModuleSpec,
   reported: Outcome['files'],
@@ -194,7 +203,7 @@ export function filesOfFailure(
   return kept.length === 0 ? undefined : Object.fromEntries(kept);
 }
 
-/** Of a log it matters less: one that cannot be kept is left out. */
+/** Whether a log reference is valid. An invalid one is dropped without failing the module. */
 export function isSoundLog(log: LogRef | undefined): log is LogRef {
   if (log === undefined) return false;
   const sizes = [log.size, log.cut, log.cutAt].every(
@@ -204,8 +213,9 @@ export function isSoundLog(log: LogRef | undefined): log is LogRef {
 }
 
 /**
- * Outputs of which a digest for each file is reported: of those that a `foreach` goes over as many as fit into one result,
- * in the order of their names. Items of the others depend on their whole list.
+ * Returns the outputs for which a worker reports one digest per file. These are the outputs that a
+ * `foreach` iterates over, in name order, as far as they fit into one result. Items of other
+ * outputs depend on their whole list.
  */
 export function digestedOutputs(listed: readonly string[], files: Outcome['files']): string[] {
   let sum = 0;
@@ -217,7 +227,11 @@ export function digestedOutputs(listed: readonly string[], files: Outcome['files
   });
 }
 
-/** @param due what `digestedOutputs` gives. @returns why what was reported of them cannot be kept, or ''. */
+/**
+ * Checks that a result has one digest per file.
+ * @param due The result of `digestedOutputs`.
+ * @returns The error message, or ''.
+ */
 export function digestsProblem(
   due: readonly string[],
   { files, digests }: Pick<Outcome, 'files' | 'digests'>,
@@ -228,11 +242,14 @@ export function digestsProblem(
   return wrong === undefined ? '' : sentence('digestsInvalid', { output: wrong });
 }
 
-/** Modes that say nothing: everybody may read the file. */
+/** The default modes of executable and ordinary files. */
 const PROGRAM_MODE = 0o755;
 const FILE_MODE = 0o644;
 
-/** @returns the mode of a file that has another one than most: only that counts, so that it does not matter which version took it. */
+/**
+ * Returns a file's mode, or undefined if it is the default. Only non-default modes affect hashes,
+ * so that versions which do not record modes compute the same ones.
+ */
 export function specialMode(executable: boolean, marks: FileMarks | undefined): number | undefined {
   return marks === undefined || marks.mode === (executable ? PROGRAM_MODE : FILE_MODE)
     ? undefined
@@ -240,8 +257,8 @@ export function specialMode(executable: boolean, marks: FileMarks | undefined): 
 }
 
 /**
- * What counts when two executions are compared: all but times. A file that is made again is another one only when something
- * else about it is.
+ * Returns the text by which two file references are compared. It covers everything except
+ * timestamps, so a rebuilt file with the same content and mode is equal.
  */
 export function contentText({ kind, cid, marks, details }: FilesRef): string {
   const special =
@@ -249,12 +266,18 @@ export function contentText({ kind, cid, marks, details }: FilesRef): string {
   return special === '' ? cid : `${cid} ${special}`;
 }
 
-/** Parameters as far as they count when two executions are compared. The same object where nothing is known of files. */
+/**
+ * Returns the parameters with each file reduced to its `contentText`, for comparing executions.
+ * Returns the same object if no file has metadata.
+ */
 export function paramsThatCount(params: RunSpec['params']): RunSpec['params'] {
   return withFiles(params, (files) => ({ ...bareFiles(files), cid: contentText(files) }));
 }
 
-/** One digest for each file: its path and what it holds. Beside each other, in order. */
+/**
+ * Returns the concatenated digests of the files, in order. Each covers a file's path, content and
+ * mode.
+ */
 export function digestsOfFiles(files: readonly BlobFile[]): Uint8Array {
   const bytes = new Uint8Array(files.length * DIGEST_BYTES);
   const view = new DataView(bytes.buffer);
@@ -271,10 +294,13 @@ export function digestsOfFiles(files: readonly BlobFile[]): Uint8Array {
   return bytes;
 }
 
-/** The least and the most that a mode says. */
+/** The highest valid mode, which is also the mask of the nine permission bits. */
 const MODE_MAX = 0o777;
 
-/** @param windows has no such modes, and says something else. */
+/**
+ * Extracts the mode and modification time from a file's stats.
+ * @param windows Windows has no POSIX modes, so the default mode is used.
+ */
 export function marksOf(
   { mode, mtimeNs }: { readonly mode: bigint; readonly mtimeNs: bigint },
   windows: boolean,
@@ -285,7 +311,7 @@ export function marksOf(
   };
 }
 
-/** @param marks of whoever says so. */
+/** Whether an untrusted value is a valid `FileMarks`. */
 export function isSoundMarks(marks: unknown): marks is FileMarks {
   if (typeof marks !== 'object' || marks === null) return false;
   const { mode, changedUs } = marks as Partial<Record<string, unknown>>;
@@ -326,7 +352,10 @@ export function isSound({ kind, cid, name, size, count, marks, details }: FilesR
   );
 }
 
-/** By name, so that the order in which a worker says them does not show. */
+/**
+ * Encodes the file outputs of a result, sorted by name so that the order in which a worker reports
+ * them does not matter.
+ */
 export function outcomeFilesPlain(files: Outcome['files']): Plain {
   if (files === undefined) return null;
   return Object.keys(files)
@@ -334,7 +363,7 @@ export function outcomeFilesPlain(files: Outcome['files']): Plain {
     .map((output) => [output, ...filesRefPlain(files[output]!)]);
 }
 
-/** By name, as the files. */
+/** Encodes the digests of a result, sorted by output name. */
 export function digestsPlain(digests: Outcome['digests']): Plain {
   return digests === undefined
     ? null
@@ -373,18 +402,21 @@ export function filesRefPlain(ref: FilesRef): Plain[] {
   return [ref.kind, ref.cid, ref.name, ref.size, ref.count, ...knownFields(ref)];
 }
 
-/** What stands at the end of the fields of files: nothing when nothing is known, as in what earlier versions write and read. */
+/**
+ * Returns the optional trailing fields of an encoded file reference. It is empty if there is no
+ * metadata, which is the format of earlier versions.
+ */
 export function knownFields({ marks, details }: FilesRef): readonly (string | number)[] {
   if (marks !== undefined) return [marks.mode, marks.changedUs];
   return details === undefined ? [] : [details.cid, details.digest];
 }
 
-/** Files as versions of level 0 know them. */
+/** Removes the metadata that level-0 versions do not support from a file reference. */
 export function bareFiles({ kind, cid, name, size, count }: FilesRef): FilesRef {
   return { kind, cid, name, size, count };
 }
 
-/** The same of an outcome. */
+/** Removes the fields that level-0 versions do not support from an outcome. */
 export function bareOutcome({
   beginning: _beginning,
   names: _names,
@@ -402,7 +434,10 @@ export function bareOutcome({
       };
 }
 
-/** The same of what came with a run. The same object where nothing more is said. */
+/**
+ * Removes the metadata that level-0 versions do not support from file parameters. Returns the same
+ * object if there is none.
+ */
 export function bareParams(params: RunSpec['params']): RunSpec['params'] {
   return withFiles(params, (files) => ({ ...bareFiles(files) }));
 }

@@ -1,4 +1,4 @@
-/** `foreach` in a specification, and what only the whole of it can tell. */
+/** Reads the `foreach` of a module spec, and validates it against the rest of the run. */
 import { filesOf, filesOfParam } from './files.ts';
 import type { ModuleSpec, Requires, RunSpec } from './types.ts';
 
@@ -7,7 +7,10 @@ import type { ForeachSpec } from '../../../records/module.ts';
 export type { ForeachSource, ForeachSpec } from '../../../records/module.ts';
 import { kindOf } from '../../../records/actions.ts';
 
-/** @returns what is wrong between a module with `foreach` and that whose list it goes over, or ''. */
+/**
+ * Checks that a `foreach` refers to a suitable parameter or output of a dependency.
+ * @returns The error message, or ''.
+ */
 export function foreachProblem(
   { modules, params }: Pick<RunSpec, 'modules' | 'params'>,
   { name, needs, foreach, action }: ModuleSpec,
@@ -30,7 +33,10 @@ export function foreachProblem(
     : `module ${name}: foreach: output ${output} of module ${from.name} is ${isFiles ? 'files' : 'not files'}`;
 }
 
-/** What a module requires: of one with `foreach` each of its items, where they differ. */
+/**
+ * Returns a module's requirements: one per item if the items of its `foreach` differ, otherwise a
+ * single one.
+ */
 export function requiresOf({
   requires,
   foreach,
@@ -38,17 +44,25 @@ export function requiresOf({
   return requiresOfItems(foreach) ?? [requires];
 }
 
-/** Undefined where all items require what the module does. */
+/**
+ * Returns the requirements of each item, or undefined if all items have the module's requirements.
+ */
 export function requiresOfItems(foreach: ForeachSpec | undefined): readonly Requires[] | undefined {
   return foreach?.source.type === 'list' ? foreach.source.requires : undefined;
 }
 
-/** In the order written; none where the items are no maps, or their list is not in the specification. */
+/**
+ * Returns the field names of the items in the order written. It is empty unless the spec has a
+ * literal list of maps.
+ */
 export function fieldsOfItems(foreach: ForeachSpec | undefined): readonly string[] {
   return (foreach?.source.type === 'list' ? foreach.source.fields : undefined) ?? [];
 }
 
-/** Items are named after their module, `encode[3]`: no other module may have such a name. */
+/**
+ * Checks that no module has the name of an item, such as `encode[3]`.
+ * @returns The error message, or ''.
+ */
 export function itemNameProblem(modules: readonly ModuleSpec[]): string {
   const templates = new Set(
     modules.flatMap(({ name, foreach }) => (foreach === undefined ? [] : [name])),

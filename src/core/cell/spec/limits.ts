@@ -1,28 +1,31 @@
-/** Every bound that the reducer enforces. All are part of the log's meaning: a change needs a new protocol version. */
+/**
+ * The limits that the reducer enforces. They affect how a log is applied, so changing one requires
+ * a new protocol version.
+ */
 export * from '../../../records/limits.ts';
 export { DRAINED_NODES_MAX } from '../../../records/tables.ts';
 
 // ── A run ────────────────────────────────────────────────────────────────────────────────────────────────────────
 export const NEEDS_PER_MODULE_MAX = 100_000;
 export const NEEDS_PER_RUN_MAX = 2_000_000;
-/** All text of a spec together, bundles included. */
+/** The total length of all text in a run spec, including bundles. */
 export const SPEC_TEXT_LENGTH_MAX = 32 * 1024 * 1024;
-/** Length of the digest that tells one file of a list from another. */
+/** The length of the digest that identifies one file of a `foreach` list. */
 export const DIGEST_BYTES = 16;
-/** Files of one output. @limit files */
+/** Number of files in one output. @limit files */
 export const FILES_COUNT_MAX = 100_000;
-/** All files of one output together. @limit files */
+/** Total size of the files in one output. @limit files */
 export const FILES_BYTES_MAX = 2 ** 50;
 export const CID_LENGTH_MAX = 100;
 
 // ── Results ──────────────────────────────────────────────────────────────────────────────────────────────────────
-/** One output value, as JSON. @limit results */
+/** Size of one output value, as JSON. @limit results */
 export const VALUE_BYTES_MAX = 4 * 1024;
-/** All output values of one module. @limit results */
+/** Total size of the output values of one module. @limit results */
 export const VALUES_PER_MODULE_BYTES_MAX = 16 * 1024;
-/** All output values of one run. @limit results */
+/** Total size of the output values of one run. @limit results */
 export const VALUES_PER_RUN_BYTES_MAX = 64 * 1024 * 1024;
-/** Failures that a module is told of each of its needs. */
+/** The number of failure messages that a module receives per dependency. */
 export const NEED_FAILURES_MAX = 50;
 export const TAIL_LENGTH_MAX = 2 * 1024;
 export const TAILS_PER_RUN_LENGTH_MAX = 16 * 1024 * 1024;
@@ -30,68 +33,91 @@ export const ERROR_CODE_LENGTH_MAX = 64;
 export const ERROR_MESSAGE_LENGTH_MAX = 1_024;
 export const NOTE_LENGTH_MAX = 240;
 export const REASON_LENGTH_MAX = 240;
-/** Nodes that are lost under one module before it fails with `POISON`. @limit results */
+/** Number of nodes lost while running a module before it fails with `POISON`. @limit results */
 export const LOSSES_MAX = 3;
-/** Before a declined claim may be tried again. */
+/** The delay before a module that a node declined can be claimed again. */
 export const DECLINED_WAIT_MS = 250;
-/** Earlier executions of one module whose logs are kept. @limit results */
+/** Number of earlier executions per module whose logs are kept. @limit results */
 export const EARLIER_EXECUTIONS_MAX = 8;
-/** Earlier executions of one module of which it is kept when they were under way. */
+/** The number of earlier executions per module whose start and end times are kept. */
 export const PAST_EXECUTIONS_MAX = 8;
-/** Nodes of which the log remembers that they have the files of a module. */
+/** The number of nodes recorded as storing a module's files. */
 export const HOLDERS_MAX = 8;
-/** Nodes of which a result says that they could not keep a copy. */
+/** The number of nodes that a result may list as unable to store a copy. */
 export const UNABLE_MAX = 64;
-/** Times that a module may run again since all copies of what it left were lost; then its run fails. */
+/**
+ * The number of generations of a module. If all copies of its outputs are lost this often, its run
+ * fails.
+ */
 export const GENERATIONS_MAX = 8;
-/** Before a module that lacked an input is claimed again: until then the input is looked for, or made again. */
+/**
+ * The delay before a module that lacked an input is claimed again, which gives the leader time to
+ * find or rebuild the input.
+ */
 export const INPUT_MISSED_WAIT_MS = 2_000;
-/** Times that a module is handed back for want of an input before that counts as its failure. */
+/** The number of times that a module can miss an input before it fails. */
 export const INPUTS_MISSED_MAX = 20;
-/** Earlier fences of one module that a late result may still come under. */
+/** The number of earlier fences per module for which a late result is still accepted. */
 export const EARLIER_CLAIMS_MAX = 16;
 
 // ── A cell ───────────────────────────────────────────────────────────────────────────────────────────────────────
-/** Runs that have not ended. @limit cluster */
+/** Number of unfinished runs. @limit cluster */
 export const LIVE_RUNS_MAX = 10_000;
-/** Modules of all runs that have not ended. @limit cluster */
+/** Total number of modules in unfinished runs. @limit cluster */
 export const LIVE_MODULES_MAX = 500_000;
-/** Finished runs that are kept; the oldest go first. @limit cluster */
+/** Number of finished runs retained; the oldest are removed first. @limit cluster */
 export const FINISHED_RUNS_MAX = 10_000;
-/** Modules of all finished runs together, items of `foreach` counted. @limit cluster */
+/** Total number of modules in finished runs, including `foreach` items. @limit cluster */
 export const FINISHED_MODULES_MAX = 300_000;
-/** Values and ends of outputs of all finished runs together. @limit cluster */
+/** Total size of the output values and log tails of finished runs. @limit cluster */
 export const FINISHED_BYTES_MAX = 128 * 1024 * 1024;
-/** Time for which a finished run is kept. @limit cluster */
+/** Retention time of a finished run. @limit cluster */
 export const FINISHED_AGE_MAX_MS = 7 * 24 * 3_600_000;
-/** Values kept with one finished run; what is over is dropped, the rest of the record stays. */
+/**
+ * The size of the output values kept for one finished run. Values beyond it are dropped, but the
+ * rest of the record stays.
+ */
 export const SUMMARY_VALUES_BYTES_MAX = 256 * 1024;
 export const SUMMARY_TAILS_LENGTH_MAX = 1024 * 1024;
-/** What people said of the modules of one finished run, together; a run that has more keeps none. */
+/**
+ * The total length of the descriptive text kept for the modules of one finished run. A run with
+ * more keeps none.
+ */
 export const SUMMARY_WORDS_LENGTH_MAX = 16 * 1024;
-/** A finished run that can be run again. @limit cluster */
+/** Size of the spec of a finished run that can still be rerun. @limit cluster */
 export const SOURCE_BYTES_MAX = 16 * 1024 * 1024;
-/** Specifications of all finished runs together; the oldest are dropped, the rest of the record stays. */
+/**
+ * The total size of the specs kept for reruns. The oldest specs are dropped first, but the rest of
+ * their records stays.
+ */
 export const SOURCES_BYTES_MAX = 64 * 1024 * 1024;
-/** Nodes of one cluster. @limit cluster */
+/** Number of nodes in one cluster. @limit cluster */
 export const SESSIONS_MAX = 10_000;
-/** Claims with limits that were told to stop and still hold their seats; what is over gives them up at once. */
+/**
+ * The number of stopping claims that may still hold permits. Any further claims release their
+ * permits at once.
+ */
 export const ENDING_CLAIMS_MAX = 10_000;
 export const NODE_NAMES_MAX = 10_000;
-/** Claims listed by one SessionOpen, items of one Release or Results entry. */
+/**
+ * The number of items in one command, such as the claims of a `sessionOpen`, `release` or
+ * `results`.
+ */
 export const ITEMS_PER_ENTRY_MAX = 10_000;
 
 // ── Request keys and parts ───────────────────────────────────────────────────────────────────────────────────────
-/** A request key. @limit cluster */
+/** Length of a request key. @limit cluster */
 export const REQUEST_KEY_LENGTH_MAX = 200;
-/** Request keys that are remembered. @limit cluster */
+/** Number of request keys remembered for deduplication. @limit cluster */
 export const REQUEST_KEYS_MAX = 10_000;
 export const PART_BYTES_MAX = 256 * 1024;
 export const PARTS_PER_SUBMIT_MAX = 160;
 export const SUBMIT_BYTES_MAX = 32 * 1024 * 1024;
-/** Level from which a merge chunk may be larger than a submit. */
+/** The level from which a merge chunk may be larger than a submit. */
 export const LARGE_MERGE_LEVEL = 5;
-/** A run with all its results and execution history, when two clusters merge. @limit cluster */
+/**
+ * Size of one run with its results and execution history when two clusters merge. @limit cluster
+ */
 export const MERGE_CHUNK_BYTES_MAX = 512 * 1024 * 1024;
 export const PARTS_PER_MERGE_CHUNK_MAX = 4096;
 export const UNFINISHED_SUBMITS_MAX = 64;
@@ -99,29 +125,38 @@ export const UNFINISHED_BYTES_MAX = 64 * 1024 * 1024;
 export const UNFINISHED_AGE_MAX_MS = 10 * 60_000;
 
 // ── Write ids and replicated tables ──────────────────────────────────────────────────────────────────────────────
-/** Writes such as cancels and pauses that are remembered, so that a resent one is applied once. @limit cluster */
+/**
+ * Number of writes, such as cancels and pauses, remembered so that a resent one is applied once.
+ * @limit cluster
+ */
 export const WRITES_MAX = 10_000;
-/** Deletions that each replicated table remembers, so that a merge does not undo them. @limit cluster */
+/**
+ * Number of deletions that each replicated table remembers, so that a merge does not undo them.
+ * @limit cluster
+ */
 export const TOMBSTONES_MAX = 100_000;
-/** Earlier versions that a row remembers. A merge reports an older one as a conflict. */
+/**
+ * The number of earlier versions that a row remembers. A merge reports an older version as a
+ * conflict.
+ */
 export const ROW_HISTORY_MAX = 32;
-/** Characters of the encoded value of a row. */
+/** The length of a row's encoded value, in characters. */
 export const ROW_VALUE_LENGTH_MAX = 64 * 1024;
 
 // ── Learned durations ────────────────────────────────────────────────────────────────────────────────────────────
 export const LEARNED_PIPELINES_MAX = 64;
 export const LEARNED_MODULES_MAX = 1_000;
-/** Weight of the newest measurement in the exponential average. */
+/** The weight of the newest measurement in the exponential moving average. */
 export const LEARNED_WEIGHT = 0.25;
 
-/** Wall stamps beyond this are not taken over: nothing real is stamped there. Year 10889. */
+/** Timestamps after this one, in the year 10889, are ignored as invalid. */
 export const NOW_MAX_MS = 2 ** 48;
 
 // ── Snapshot ─────────────────────────────────────────────────────────────────────────────────────────────────────
-/** Snapshot format of a cell at level 0, which the first release writes and reads. */
+/** The snapshot format of a cell at level 0, which the first release writes and reads. */
 export const SNAPSHOT_FORMAT_MIN = 9;
 /**
- * Snapshot format of all other cells. The header names the level, which says what else is there. Each format between
- * the two is read.
+ * The snapshot format of cells above level 0. The level in the header determines which optional
+ * fields follow. Every format from `SNAPSHOT_FORMAT_MIN` to this one can be read.
  */
 export const SNAPSHOT_FORMAT = 10;

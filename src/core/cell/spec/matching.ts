@@ -1,4 +1,4 @@
-/** Which nodes can execute a module: its requirement against a node's capabilities. */
+/** Matches a module's requirements against a node's capabilities. */
 import { Hasher } from '../../lib/hash.ts';
 import { sizeText } from '../../lib/size-text.ts';
 import { versionFits } from '../../lib/version-range.ts';
@@ -6,19 +6,22 @@ import { isOwnTool } from './builtin-tools.ts';
 import type { Capabilities, ModuleSpec, Requires } from './types.ts';
 import { kindOf } from '../../../records/actions.ts';
 
-/** Cpu is counted in thousandths of a slot, so that sums of fractions are exact whatever their order. */
+/** CPU is counted in thousandths of a slot, so that sums of fractions are exact in any order. */
 export const MILLI = 1_000;
 
-/** What a module asks of its node. One object per distinct requirement of a run, shared by its modules. */
+/**
+ * The resources and features that a module needs from its node. Modules of a run with equal
+ * requirements share one object.
+ */
 export interface Requirement {
-  /** Same key, same requirement. */
+  /** Equal requirements have equal keys. */
   readonly key: string;
   readonly milliCpu: number;
   readonly memory: number;
   readonly requires: Requires;
-  /** Function that the embedding program must have registered, or ''. */
+  /** The function that the embedding program must have registered, or ''. */
   readonly function: string;
-  /** Any node with room will do. */
+  /** Whether any node with enough CPU and memory can run the module. */
   readonly anywhere: boolean;
 }
 
@@ -65,7 +68,10 @@ function hasLabel(capabilities: Capabilities, label: string): boolean {
   return equals === -1 || capabilities.labels[name] === label.slice(equals + 1);
 }
 
-/** What the node lacks for good, in words; empty when it could execute the module if it were idle. */
+/**
+ * Describes each requirement that a node does not meet even when idle. The list is empty if the
+ * node can run the module.
+ */
 export function lacking(requirement: Requirement, capabilities: Capabilities): string[] {
   const { requires } = requirement;
   const lacks: string[] = [];
@@ -97,7 +103,7 @@ export function lacking(requirement: Requirement, capabilities: Capabilities): s
   return lacks;
 }
 
-/** Whether an idle node with these capabilities could execute the module. */
+/** Whether an idle node with these capabilities could run the module. */
 export function fits(requirement: Requirement, capabilities: Capabilities): boolean {
   if (
     requirement.milliCpu > totalMilliCpu(capabilities) ||

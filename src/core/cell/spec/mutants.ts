@@ -1,6 +1,7 @@
 /**
- * Test-only switches of the reducer, one per rule of PROTOCOL §6: each breaks it in the way its sentence says, and the
- * simulator must notice (`npm run sim:mutants`). They come in with the hooks; the build folds them away.
+ * Test-only switches that each break one rule of the reducer, as described in `breaks`. The
+ * simulator must detect every one (`npm run sim:mutants`). They are passed in through the hooks,
+ * and the build removes them. See docs/internals/claims.md and docs/internals/merges.md.
  */
 export const cellMutants = [
   {
@@ -216,7 +217,7 @@ export const cellMutants = [
   },
 ] as const;
 
-/** Rules of scheduling, caught by the slow model of test/core/cell. */
+/** Mutants of the scheduling rules, which the reference model in test/core/cell must detect. */
 export const policyMutants = [
   {
     name: 'limit-ignored',

@@ -1,18 +1,24 @@
 /**
- * What needs what in a run, as flat arrays. Written as generators: a large graph is worked on in slices by whoever has
- * other things to do, and drained at once by everybody else.
+ * The dependency graph of a run, as flat arrays. The algorithms are generators, so that a caller
+ * can process a large graph in slices or drain it at once.
  */
 import { drained, type Slice } from '../../lib/slice.ts';
 
 export type Graph = readonly { readonly needs: readonly number[] }[];
 
 export interface Children {
-  /** Children of module i are `childList[childStart[i]]` to before `childStart[i + 1]`, rising. */
+  /**
+   * The dependants of module i are `childList[childStart[i]]` up to but excluding
+   * `childList[childStart[i + 1]]`, in ascending order.
+   */
   readonly childStart: Int32Array;
   readonly childList: Int32Array;
 }
 
-/** Elements of a new array that cost one step: fresh memory is handed out page by page, when it is first touched. */
+/**
+ * The number of newly allocated array elements charged as one step. New memory is slow, because
+ * each page faults on first use.
+ */
 const NEW_PER_STEP = 8;
 
 export function childrenOf(modules: Graph): Children {
@@ -37,7 +43,10 @@ export function* childrenInSlices(modules: Graph, slice: Slice): Generator<undef
   return { childStart, childList };
 }
 
-/** Modules in an order in which every need comes before what needs it; shorter than the list if there is a cycle. */
+/**
+ * Returns the module positions with every dependency before its dependants. The result is shorter
+ * than `modules` if there is a cycle.
+ */
 export function topologicalOrder(modules: Graph): Int32Array {
   return drained((slice) => orderInSlices(modules, slice));
 }

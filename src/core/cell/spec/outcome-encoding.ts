@@ -19,7 +19,7 @@ export function beginningPlain(beginning: Beginning | undefined): Plain {
   return beginning === undefined ? null : [beginning.filesMs, beginning.beganMs];
 }
 
-/** Most modules have no values. */
+/** Encodes output values as JSON, or as '' if there are none, as in most modules. */
 function valuesText(values: Outcome['values']): string {
   for (const _name in values) return jsonText(values);
   return '';
@@ -55,7 +55,7 @@ export function outcomePlain(outcome: Outcome): Plain {
   ];
 }
 
-/** Up to the last that there is. */
+/** Encodes the optional trailing fields of an outcome, up to the last one that is set. */
 function lastPlain(outcome: Outcome): Plain[] {
   const { beginning, names, memoryUsed } = outcome;
   const isNamed = names !== undefined || memoryUsed !== undefined;

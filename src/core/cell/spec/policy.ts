@@ -1,4 +1,4 @@
-/** How runs and modules stand beside others, where the spec says nothing. */
+/** The scheduling policies of runs and modules, and their defaults. */
 import { GRACE_MS } from '../../../records/limits.ts';
 import type { ModulePolicy, ModuleSpec, RunPolicy, RunSpec } from './types.ts';
 
@@ -20,17 +20,20 @@ export function modulePolicy(spec: ModuleSpec): ModulePolicy {
   return spec.policy ?? ordinaryModule;
 }
 
-/** From SIGTERM to SIGKILL. */
+/** Returns the time between SIGTERM and SIGKILL when a module is stopped. */
 export function graceMsOf({ graceMs = GRACE_MS }: ModuleSpec): number {
   return graceMs;
 }
 
-/** Two executions must never overlap: it touches the world outside, or it holds what only so many may use. */
+/**
+ * Whether two executions of a module must never overlap, because it is effectful or holds a mutex
+ * or limit.
+ */
 export function isExclusive(spec: ModuleSpec): boolean {
   return spec.effectful || modulePolicy(spec).limits.length > 0;
 }
 
-/** Keys that no `limit` of a specification can have. */
+/** The prefix of internal permit keys. A `limit` in a spec may not begin with it. */
 const OWN_KEY = '\0';
 
 export function ownKey(name: string): string {

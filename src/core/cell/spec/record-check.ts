@@ -1,6 +1,7 @@
 /**
- * The reducer's check of declared records (`src/records`): lengths, ranges, counts. What several fields have to do with
- * each other is said where the record is used. Each shape is compiled once into one closure.
+ * Validates the lengths, ranges and counts of declared records (`src/records`) for the reducer.
+ * Rules that involve several fields are checked where the record is used. Each shape is compiled
+ * once into a closure.
  */
 import type { ErrorCode } from '../../../errors.ts';
 import { jsonProblem, jsonText } from '../../lib/json-text.ts';
@@ -14,7 +15,7 @@ import type {
 } from '../../../records/shape.ts';
 import { NAME_LENGTH_MAX, SPEC_TEXT_LENGTH_MAX } from './limits.ts';
 
-/** Why a specification cannot become a run. */
+/** An error that prevents a spec from becoming a run. */
 export class Problem extends Error {
   readonly code: ErrorCode;
 
@@ -24,9 +25,9 @@ export class Problem extends Error {
   }
 }
 
-/** Sees all texts of a specification, so that their sum has a limit, too. */
+/** Validates each text of a spec, and limits their total length. */
 export class TextCheck {
-  /** Characters so far. */
+  /** The total number of characters checked so far. */
   length = 0;
 
   /** @throws Problem */
@@ -47,15 +48,22 @@ export class TextCheck {
   }
 }
 
-/** @param of ` of module NAME`, for messages. @throws Problem */
+/**
+ * Validates one record.
+ * @param of A suffix for messages, such as ` of module NAME`.
+ * @throws Problem
+ */
 export type RecordCheck<T> = (value: T, texts: TextCheck, of: string) => void;
 
-/** @param path what people call the record, '' for one whose fields speak for themselves. */
+/**
+ * Compiles the check for a shape.
+ * @param path The record's name in messages, or '' if its field names are enough.
+ */
 export function checkOf<S extends FieldsShape>(shape: S, path = ''): RecordCheck<Infer<S>> {
   return compile(shape, path) as RecordCheck<Infer<S>>;
 }
 
-/** Whether a record can be kept, for whoever has no use for the reason. */
+/** Like `checkOf`, but the returned function only reports whether a record is valid. */
 export function fitOf<S extends FieldsShape>(shape: S): (value: Infer<S>) => boolean {
   const check = checkOf(shape);
   return (value) => {
@@ -69,7 +77,10 @@ export function fitOf<S extends FieldsShape>(shape: S): (value: Infer<S>) => boo
   };
 }
 
-/** Fields that people write in another way; '' for those that only hold others together. */
+/**
+ * The pipeline keys of fields whose names differ from them. '' marks a wrapper field that users
+ * never write.
+ */
 const written: Readonly<Record<string, string>> = {
   action: '',
   files: '',
@@ -79,7 +90,7 @@ const written: Readonly<Record<string, string>> = {
   source: '',
 };
 
-/** Fields are told as people write them: `retry.backoff`, not `retry.backoffMs`. */
+/** Appends a field to a path, spelled as users write it: `retry.backoff`, not `retry.backoffMs`. */
 function inside(path: string, name: string): string {
   const word = written[name] ?? name.replace(/Ms$/, '');
   return path === '' || word === '' ? path + word : `${path}.${word}`;
@@ -180,7 +191,7 @@ function numberCheck(shape: NumberShape, path: string): RecordCheck<number> {
   const { min, max, whole, or } = shape;
   return (value, _texts, of) => {
     if (value === or) return;
-    // Also refuses NaN.
+    // The negated comparison also rejects NaN.
     if (!(value >= min && value <= max))
       throw new Problem(
         'PIPELINE_INVALID',

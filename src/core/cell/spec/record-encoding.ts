@@ -1,6 +1,6 @@
 /**
- * Plain form of declared records (`src/records`), which snapshots and hashes are made of: positional, words as themselves,
- * records with names that users chose as JSON text.
+ * Encodes declared records (`src/records`) for snapshots and hashes. Fields are positional, choices
+ * are stored as strings, and maps with user-chosen keys as JSON text.
  */
 import { jsonText } from '../../lib/json-text.ts';
 import { PlainReader, damaged, type Plain } from '../../lib/plain.ts';
@@ -11,7 +11,10 @@ export interface RecordPlain<T> extends Positional<T, PlainReader> {
   readonly fields: (value: T) => Plain[];
 }
 
-/** @param what names the record in messages about damage. */
+/**
+ * Builds the codec for a shape.
+ * @param what The record's name in messages about damaged data.
+ */
 export function plainOf<S extends FieldsShape>(shape: S, what: string): RecordPlain<Infer<S>> {
   return positional(plain, shape, what) as RecordPlain<Infer<S>>;
 }
@@ -58,7 +61,7 @@ function jsonListOf(value: unknown, what: string): readonly unknown[] {
   return value;
 }
 
-/** '' for an empty one, which most are. */
+/** Encodes a map as JSON, or as '' if it is empty, as most are. */
 export function recordText(record: Readonly<Record<string, unknown>>): string {
   for (const _key in record) return jsonText(record);
   return '';

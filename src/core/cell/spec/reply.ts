@@ -1,4 +1,4 @@
-/** What applying a command gives. */
+/** The result of applying a command: its reply and its events. */
 import type { ErrorCode } from '../../../errors.ts';
 import {
   choice,
@@ -15,19 +15,22 @@ import { CLAIMS_PER_BATCH_MAX, type RunId } from '../../lib/ids.ts';
 import { ITEMS_PER_ENTRY_MAX, NAME_LENGTH_MAX } from './limits.ts';
 import type { CellEvent } from './events.ts';
 
-/** Characters of the message of an error that another node is told. */
+/** The maximum length of an error message sent to another node. */
 const MESSAGE_LENGTH_MAX = 4096;
 
 const count = whole(0, Number.MAX_SAFE_INTEGER);
 
 /**
- * What became of a result. `accepted`: it is recorded. `duplicate`: one was recorded before, and stands. `stale`: it is
- * refused, since its claim or its generation has been followed by another. `unknown`: there is no such run. `needCopies`:
- * it is neither recorded nor refused, and is to be sent again when more nodes have its files.
+ * The reducer's verdict on a result.
+ * - `accepted`: the result was recorded.
+ * - `duplicate`: an earlier result was recorded, and stands.
+ * - `stale`: the result was rejected, because its claim or generation has been superseded.
+ * - `unknown`: the run does not exist.
+ * - `needCopies`: the result must be sent again once more nodes have its files.
  */
 export const resultVerdict = choice('accepted', 'duplicate', 'stale', 'unknown', 'needCopies');
 
-/** The stored answer to a command, returned to whoever proposed it. */
+/** The reply to a command, which is returned to its proposer. */
 export const replyShape = union({
   ok: struct({}),
   session: struct({ session: count }),
@@ -35,8 +38,8 @@ export const replyShape = union({
   /** One verdict for each item of a `results` command, in its order. */
   results: struct({ verdicts: values(resultVerdict, ITEMS_PER_ENTRY_MAX) }),
   /**
-   * One fence for each claim, in its order; 0 for a claim that was refused, since the module is taken, the session
-   * gone or the room used.
+   * One fence for each claim, in order. It is 0 for a refused claim, for example if the module is
+   * already claimed, the session has closed or the node is full.
    */
   claims: struct({ fences: values(count, CLAIMS_PER_BATCH_MAX) }),
   error: struct({ code: text(NAME_LENGTH_MAX), message: prose(MESSAGE_LENGTH_MAX) }),

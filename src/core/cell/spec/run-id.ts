@@ -1,12 +1,13 @@
 /**
- * Run ids: `<short>-<cellId>`. The short part is the log index of the Submit in base 32, scrambled so that ids of
- * neighbouring runs look different and a typing error rarely hits another run. It is a bijection per length, so it is
- * unique within the cell and leads back to the index without a table.
+ * Run ids have the form `<short>-<cellId>`. The short part is the log index of the submit in base
+ * 32, scrambled so that consecutive runs look different and a typo rarely names another run. The
+ * scrambling is a bijection for each length, so short ids are unique within a cell and can be
+ * decoded without a table.
  */
 import { Hasher } from '../../lib/hash.ts';
 import type { CellId, RunId, RunNumber } from '../../lib/ids.ts';
 
-/** Without l, o, 0, 1, which people mix up. */
+/** Omits l, o, 0 and 1, which are easily confused. */
 const alphabet = 'abcdefghijkmnpqrstuvwxyz23456789';
 const DIGITS_MIN = 4;
 const DIGITS_MAX = 10;
@@ -27,14 +28,17 @@ function saltOf(cell: CellId, digits: number): bigint {
   return ((BigInt(high) << 32n) | BigInt(low)) & maskOf(digits);
 }
 
-/** Inverse of an odd number modulo a power of two, by Newton's iteration. */
+/** Returns the inverse of an odd number modulo a power of two, using Newton's iteration. */
 function inverseOf(odd: bigint, mask: bigint): bigint {
   let inverse = odd;
   for (let i = 0; i < 6; i++) inverse = (inverse * (2n - odd * inverse)) & mask;
   return inverse;
 }
 
-/** Each step is a bijection on the numbers up to `mask`: xor, odd factor, xor of the upper half into the lower. */
+/**
+ * Each step is a bijection on the numbers up to `mask`: xor with the salt, multiplication by an odd
+ * factor, and xor of the upper half into the lower.
+ */
 function scramble(value: bigint, salt: bigint, digits: number): bigint {
   const mask = maskOf(digits);
   const half = BigInt(Math.ceil((5 * digits) / 2));
@@ -54,7 +58,10 @@ function unscramble(value: bigint, salt: bigint, digits: number): bigint {
   return (x ^ salt) & mask;
 }
 
-/** @param run below 2^50. */
+/**
+ * Returns the short part of a run's id.
+ * @param run Must be below 2^50.
+ */
 export function shortIdOf(cell: CellId, run: RunNumber): string {
   const digits = digitsFor(run);
   let rest = scramble(BigInt(run), saltOf(cell, digits), digits);
@@ -70,7 +77,10 @@ export function runIdOf(cell: CellId, run: RunNumber): RunId {
   return `${shortIdOf(cell, run)}-${cell}` as RunId;
 }
 
-/** The run number that a whole short part stands for in this cell, or undefined if no run can have it. */
+/**
+ * Decodes a complete short id into a run number of this cell. Returns undefined if no run can have
+ * that id.
+ */
 export function runNumberOfShort(cell: CellId, short: string): RunNumber | undefined {
   if (short.length < DIGITS_MIN || short.length > DIGITS_MAX) return undefined;
   let value = 0n;
@@ -83,7 +93,7 @@ export function runNumberOfShort(cell: CellId, short: string): RunNumber | undef
   return digitsFor(run) === short.length ? run : undefined;
 }
 
-/** Splits a run id; the cell part may be shortened by its user and is not checked here. */
+/** Splits a run id into its parts. The cell part may be abbreviated, and is not validated here. */
 export function parseRunId(text: string): { readonly short: string; readonly cell: string } {
   const dash = text.indexOf('-');
   return dash === -1

@@ -1,6 +1,7 @@
 /**
- * The reducer's own check of a spec. src/pipeline has checked it before with better messages; this one keeps the state
- * sound whatever a peer proposes: in range, bounded, acyclic, and nothing in it that would change on the wire.
+ * The reducer's validation of a run spec. src/pipeline has already checked it with better messages.
+ * This check protects the state from anything that a peer may propose: the spec must be in range,
+ * bounded, acyclic and unchanged by encoding.
  */
 import type { ErrorCode } from '../../../errors.ts';
 import { bundleBlob, inputsProblem } from './files.ts';
@@ -24,7 +25,10 @@ import { checkOf, Problem, TextCheck } from './record-check.ts';
 import type { ModuleFiles, ModulePolicy, ModuleSpec, RunSpec } from './types.ts';
 import { kindOf } from '../../../records/actions.ts';
 
-/** Steps (`Slice`) for the check of a module, and characters of its text that cost one more. */
+/**
+ * The `Slice` steps charged for checking a module, and the number of characters that cost one more
+ * step.
+ */
 const MODULE_STEPS = 50;
 const TEXT_PER_STEP = 64;
 
@@ -36,11 +40,14 @@ export interface SpecProblem {
 const moduleCheck = checkOf(moduleTemplate);
 const restCheck = checkOf(runRest);
 
-/** Counts what has been seen of a run. */
+/** Tracks the totals of a run while its spec is checked. */
 class SpecCheck extends TextCheck {
   needs = 0;
   readonly #modules: number;
-  /** Per module: one more than the last one that was seen to need it. */
+  /**
+   * For each module, one plus the position of the last module seen to depend on it. It detects
+   * repeated dependencies.
+   */
   readonly #neededBy: Int32Array;
 
   constructor(modules: number) {
@@ -67,7 +74,10 @@ class SpecCheck extends TextCheck {
     }
   }
 
-  /** A blob goes by its own name: whoever has a bundle of that name in memory has these bytes. */
+  /**
+   * Validates the bundles. A blob bundle must be keyed by its own CID, because nodes cache bundles
+   * by that key.
+   */
   bundles(bundles: RunSpec['bundles']): void {
     const names = Object.keys(bundles);
     if (names.length > ENTRIES_PER_RECORD_MAX)
@@ -114,7 +124,10 @@ class SpecCheck extends TextCheck {
   }
 }
 
-/** What the fields of one module have to do with each other. */
+/**
+ * Checks the rules that involve several fields of one module.
+ * @returns The end of an error message, or ''.
+ */
 function contradictionIn(module: ModuleSpec): string {
   const { action, policy, effectful, cache, checkpoint, files } = module;
   const { cacheable, hasFiles } = kindOf(action);
@@ -149,7 +162,7 @@ function isFolder(folder: string): boolean {
 }
 
 function hasNameTwice({ inputs, outputs }: ModuleFiles): boolean {
-  // Files of several modules may go into one folder.
+  // The outputs of several modules may share one input directory.
   const gathered = inputs.filter((input) => 'module' in input).map(({ variable }) => variable);
   const others = inputs.filter((input) => !('module' in input)).map(({ variable }) => variable);
   const variables = [...new Set(gathered), ...others];
@@ -205,13 +218,16 @@ function* checkAll(spec: RunSpec, slice: Slice): Generator<undefined, Children> 
   return children;
 }
 
-/** @returns why this spec cannot become a run, or undefined. */
+/** Returns why a spec cannot become a run, or undefined if it is valid. */
 export function specProblem(spec: RunSpec): SpecProblem | undefined {
   const checked = drained((slice) => checkInSlices(spec, slice));
   return 'code' in checked ? checked : undefined;
 }
 
-/** @returns who needs whom, which the check finds out anyway, or why this spec cannot become a run. */
+/**
+ * Validates a spec in slices.
+ * @returns The dependency graph, which the check builds anyway, or why the spec is invalid.
+ */
 export function* checkInSlices(
   spec: RunSpec,
   slice: Slice,

@@ -7,164 +7,193 @@ import type { Cid, Fence, NodeId } from '../../lib/ids.ts';
 // ── Specification ────────────────────────────────────────────────────────────────────────────────────────────────
 
 /**
- * A run as it is submitted: a checked pipeline with its parameters. `src/pipeline` makes it, and a Submit carries it.
+ * A submitted run: a validated pipeline with its parameters. `src/pipeline` compiles it, and the
+ * `submit` command carries it.
  */
 export interface RunSpec extends RunRest {
   readonly name: string;
-  /** Parameters by name. One that is a file has a FilesRef as its value. */
+  /** The parameters by name. The value of a file parameter is a `FilesRef`. */
   readonly params: Readonly<Record<string, Json>>;
   readonly env: Readonly<Record<string, string>>;
   /**
-   * All modules, in the order of the file. Their `needs` are positions in this list, without a cycle: the reducer
-   * checks that again.
+   * All modules, in the order of the pipeline file. Their `needs` are positions in this list and
+   * must not form a cycle, which the reducer checks again.
    */
   readonly modules: readonly ModuleSpec[];
   /**
-   * Bundled TypeScript that `uses` refers to. A small bundle is here as text, by its sha256 in hex; a larger one is a
-   * blob, by its name.
+   * The bundled TypeScript that `uses` refers to. A small bundle is inline text, keyed by its hex
+   * SHA-256. A larger one is a blob, keyed by its CID.
    */
   readonly bundles: Readonly<Record<string, string | FilesRef>>;
 }
 
 // ── Results ──────────────────────────────────────────────────────────────────────────────────────────────────────
 
-/** Why an execution failed: a code for programs, and a sentence for people. */
+/** Why an execution failed, as an error code and a human-readable message. */
 export interface ModuleError {
   readonly code: string;
   readonly message: string;
 }
 
-/** The file or files of one output, named by their content. */
+/** A content-addressed reference to the file or files of one output. */
 export interface FilesRef {
   /**
-   * `file`: the blob is the file. `program`: the blob is a file that can be executed. `tree`: the blob lists files
-   * with their paths (`src/protocol/tree-codec.ts`).
+   * `file`: the blob is the file. `program`: the blob is an executable file. `tree`: the blob lists
+   * files with their paths (`src/protocol/tree-codec.ts`).
    */
   readonly kind: 'file' | 'program' | 'tree';
   readonly cid: Cid;
-  /** Name of the file without its folder, '' for a tree. */
+  /** The file's name without its directory, or '' for a tree. */
   readonly name: string;
-  /** Size of all files together, bytes. */
+  /** The total size of the files, in bytes. */
   readonly size: number;
-  /** How many files there are. */
+  /** The number of files. */
   readonly count: number;
-  /** Marks of a single file. Missing when they are not known: a file that an older version took, or that came as bytes. */
+  /**
+   * The mode and modification time of a single file. Absent if an older version stored the file, or
+   * it was uploaded as raw bytes.
+   */
   readonly marks?: FileMarks;
-  /** What is known of a tree besides its list. Missing when nothing is. */
+  /** The metadata of a tree, if there is any. */
   readonly details?: TreeDetails;
 }
 
-/** What a file system says of a file or folder besides what is in it. */
+/** The file system metadata of a file or directory. */
 export type FileMarks = {
-  /** Who may read, write and execute it: nine bits. */
+  /** The nine POSIX permission bits. */
   readonly mode: number;
-  /** When its content was last changed, in microseconds since 1970. */
+  /** The modification time, in microseconds since 1970. */
   readonly changedUs: number;
 };
 
 /**
- * Marks, links and folders of a tree are kept in a blob of their own (`src/protocol/details-codec.ts`). So the list of its
- * files has the same name whenever the files were made, and older versions can read it.
+ * Refers to the blob with a tree's modes, times, symlinks and directories
+ * (`src/protocol/details-codec.ts`). They are stored separately, so that the CID of the file list
+ * does not depend on timestamps and older versions can read the list.
  */
 export type TreeDetails = {
   readonly cid: Cid;
-  /** A digest of all but the times, 32 hex digits: two trees that only differ in times are one to `cache`. '' when there is nothing special. */
+  /**
+   * A digest of the metadata without timestamps, as 32 hex digits, so that `cache` treats trees
+   * that differ only in timestamps as equal. It is '' if all metadata has default values.
+   */
   readonly digest: string;
 };
 
-/** A file with its path, whose content is a blob. */
+/** A file in a tree, whose content is a blob. */
 export interface BlobFile {
-  /** Path relative to the folder of the output, with `/` and without `..`. */
+  /** The path relative to the output directory, separated by `/` and without `..`. */
   readonly path: string;
   readonly cid: Cid;
   readonly size: number;
   readonly executable: boolean;
-  /** Missing when they are not known. */
+  /** The mode and modification time, if they are known. */
   readonly marks?: FileMarks;
   /** Set when the file is a symbolic link to this path in the same tree. The blob holds the linked file, for systems without links. */
   readonly link?: string;
 }
 
-/** A folder in a tree, or a symbolic link to one. */
+/** A directory in a tree, or a symbolic link to one. */
 export interface BlobFolder {
   readonly path: string;
   readonly marks: FileMarks;
-  /** Set when the folder is a symbolic link to this path in the same tree. */
+  /** Set when the directory is a symbolic link to this path in the same tree. */
   readonly link?: string;
 }
 
-/** All that is in a folder. */
+/** The contents of a directory, recursively. */
 export interface FileTree {
   readonly files: readonly BlobFile[];
-  /** Folders of the tree. Those that have files in them may be missing here. */
+  /** The directories of the tree. Directories that contain files may be omitted. */
   readonly folders: readonly BlobFolder[];
 }
 
-/** Everything that an execution printed, when that is more than its tail. */
+/** Refers to the full log of an execution that printed more than fits into its tail. */
 export interface LogRef {
   readonly cid: Cid;
-  /** Size of the blob in bytes, with the line that marks a cut. */
+  /** The size of the blob in bytes, including the line that marks a truncation. */
   readonly size: number;
-  /** Bytes in the middle that were printed and not kept; 0 when all were kept. */
+  /** The number of bytes dropped from the middle of the log, or 0 if it is complete. */
   readonly cut: number;
-  /** Where in the blob the line stands that marks the cut. */
+  /** The offset in the blob of the line that marks the truncation. */
   readonly cutAt: number;
 }
 
-/** An execution that ended and does not count, with what is left of its output. */
+/** An ended execution whose result does not count, with the part of its log that was kept. */
 export interface EarlierExecution {
   readonly fence: Fence;
   readonly attempt: number;
   readonly nodeId: NodeId;
-  /** Code of its error; '' when it was lost with its node, and its output too. */
+  /** The error code, or '' if the execution and its log were lost with the node. */
   readonly code: string;
   readonly tail: string;
   readonly log: LogRef | null;
 }
 
-/** How long an execution took to begin, from when its node was given it, ms. */
+/** The start-up times of an execution, in ms since its node received the assignment. */
 export interface Beginning {
-  /** Until all its files were there. */
+  /** The time until all input files were available. */
   readonly filesMs: number;
-  /** Until it ran. */
+  /** The time until the module started running. */
   readonly beganMs: number;
 }
 
 /** The result of one execution. */
 export interface Outcome {
   readonly ok: boolean;
-  /** Output values by name, of at most 4 KB each when encoded. */
+  /** The output values by name, each at most 4 KB when encoded. */
   readonly values: Readonly<Record<string, Json>>;
   readonly error: ModuleError | null;
   readonly exitCode: number | null;
-  /** The end of what it printed, stdout and stderr as they came, at most 2 KB. */
+  /** The last 2 KB or less of the log, with stdout and stderr interleaved. */
   readonly tail: string;
-  /** Wall ms by the clock of the node that executed it. */
+  /** The start time in wall-clock ms, by the clock of the executing node. */
   readonly startedAt: number;
   readonly durationMs: number;
-  /** Files by name of the output, for each output that the module declares. @default none */
+  /**
+   * The files of each declared file output, by output name.
+   * @default none
+   */
   readonly files?: Readonly<Record<string, FilesRef>>;
-  /** The run has ended, and `values` was emptied to make room. */
+  /** Set if `values` was emptied to save space when the run finished. */
   readonly valuesCut?: true;
-  /** Everything that was printed. @default the tail is all */
+  /**
+   * The full log.
+   * @default `tail` is the full log
+   */
   readonly log?: LogRef;
   /**
-   * Digests of the files of each output that a `foreach` goes over, by its name: 16 bytes a file, in the order of the
-   * tree.
+   * The file digests of each output that a `foreach` iterates over, by output name: 16 bytes per
+   * file, in tree order.
    * @default none
    */
   readonly digests?: Readonly<Record<string, Uint8Array>>;
-  /** What these files are called, one a line. @default nobody told */
+  /**
+   * The display names of the files in `digests`, one per line, by output name.
+   * @default not reported
+   */
   readonly names?: Readonly<Record<string, string>>;
-  /** @default it ran at once */
+  /**
+   * The start-up times.
+   * @default the execution started at once
+   */
   readonly beginning?: Beginning;
-  /** What people should know of it though it succeeded. Kept as the note of the module. @default nothing */
+  /**
+   * A notice for users about a successful execution. It is stored as the module's note.
+   * @default none
+   */
   readonly remark?: string;
-  /** Most memory that its processes had at one time, bytes. @default not known */
+  /**
+   * The peak memory use of the execution's processes, in bytes.
+   * @default unknown
+   */
   readonly memoryUsed?: number;
-  /** What was reserved for it, bytes: added to `memoryUsed` when the result is recorded. */
+  /**
+   * The memory reserved for the execution, in bytes. The reducer sets it when it records
+   * `memoryUsed`.
+   */
   readonly memoryAsked?: number;
 }
 
-/** Both in bytes, or neither. */
+/** The peak and the reserved memory of an execution, in bytes. Either both are set or neither. */
 export type MemoryTaken = Pick<Outcome, 'memoryUsed' | 'memoryAsked'>;

@@ -1,18 +1,23 @@
 /**
- * The files beside a pipeline that are in the work folders of its modules. They travel as files that came with the run: each
- * folder that modules take is a parameter, which they have as an input. So earlier versions store and forward such a run,
- * and keep to its results; only what executes it has to know that this input is not put beside the work folder but into it.
+ * Source files: the files next to a pipeline that are copied into its modules' working directories.
+ * They travel as ordinary submitted files: each source directory is a parameter, which modules take
+ * as an input. Earlier versions can therefore store and forward such a run, and compute the same
+ * hashes. Only the executor treats this input specially, by placing it in the working directory
+ * itself.
  */
 import type { Json } from '../../../records/json.ts';
 import type { RunSpec } from './types.ts';
 
-/** The variable of that input. Users cannot give an input such a name. */
+/** The environment variable of the source input. Users cannot give an input this name. */
 export const SOURCE_VARIABLE = 'SKEIN_SOURCE_DIR';
 
-/** No parameter that users name has a slash. */
+/** The prefix of source parameters. User-defined parameter names cannot contain a slash. */
 const PREFIX = 'source/';
 
-/** @param folder below the sources, '' for all of them. */
+/**
+ * Returns the parameter name for a source directory.
+ * @param folder A path relative to the source root, or '' for the root.
+ */
 export function sourceParam(folder: string): string {
   return `${PREFIX}${folder}`;
 }
@@ -25,7 +30,10 @@ const declared = new WeakMap<Params, Params>();
 
 type Params = Readonly<Record<string, Json>>;
 
-/** Parameters as the pipeline declares them: the same object each time, and where nothing came with the run this one. */
+/**
+ * Returns the parameters without the source parameters. The result is memoised, and is `params`
+ * itself if there are none.
+ */
 export function declaredParams(params: Params): Params {
   const known = declared.get(params);
   if (known !== undefined) return known;
@@ -35,7 +43,7 @@ export function declaredParams(params: Params): Params {
   return some;
 }
 
-/** Without the pipeline file that it was made of: for nodes that do not know it. */
+/** Removes the original pipeline file from a spec, for nodes of versions that do not support it. */
 export function withoutOrigin(spec: RunSpec): RunSpec {
   if (spec.origin === undefined) return spec;
   const { origin, ...rest } = spec;

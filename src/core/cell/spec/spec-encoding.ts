@@ -1,4 +1,7 @@
-/** The plain form of a spec: positional, so that its hash and its bytes do not depend on the order of keys. */
+/**
+ * Encodes run specs. The encoding is positional, so hashes and bytes do not depend on the order of
+ * keys.
+ */
 import { PlainReader, damaged, type Plain } from '../../lib/plain.ts';
 import type { Slice } from '../../lib/slice.ts';
 import { moduleSummary, moduleTemplate } from '../../../records/module.ts';
@@ -11,10 +14,13 @@ const template = plainOf(moduleTemplate, 'module spec');
 const summaryPlain = plainOf(moduleSummary, 'module summary');
 const restPlain = plainOf(runRest, 'spec');
 
-/** Steps (`Slice`) for the plain form of a module. */
+/** The `Slice` steps charged for encoding one module. */
 const MODULE_STEPS = 20;
 
-/** @param summary the spec of a finished run, of which only names, needs and parameters are left. */
+/**
+ * Encodes a spec in slices.
+ * @param summary Whether it is the reduced spec of a finished run.
+ */
 export function* specPlain(
   spec: RunSpec,
   summary: boolean,
@@ -39,7 +45,10 @@ export function* specPlain(
   ];
 }
 
-/** @throws SkeinError LOG_DAMAGED. The values are still to be checked with `specProblem`. */
+/**
+ * Decodes a spec. The caller must still validate it with `specProblem`.
+ * @throws SkeinError LOG_DAMAGED
+ */
 export function readSpec(plain: Plain, summary: boolean): RunSpec {
   const reader = new PlainReader(plain, 'spec');
   const name = reader.text();

@@ -13,7 +13,10 @@ const noEnv = {};
 const noWords: ModuleWords = {};
 const noAction: ModuleAction = { type: 'run', command: '' };
 
-/** @param words what people said of it, as far as that is kept. */
+/**
+ * Returns the reduced spec of a module in a finished run.
+ * @param words The descriptive fields that are kept.
+ */
 export function summaryModule(
   name: string,
   needs: readonly number[],
@@ -33,14 +36,20 @@ export function summaryModule(
   };
 }
 
-/** A run that has more to say keeps none of it. */
+/**
+ * Returns a function that selects the descriptive fields to keep for a module. If they exceed the
+ * run's budget, none are kept.
+ */
 function keptWords(modules: readonly ModuleSpec[]): (module: ModuleSpec) => ModuleWords {
   const said = modules.map(wordsOf).filter((words) => Object.keys(words).length > 0);
   const length = said.reduce((sum, words) => sum + jsonText(words).length, 0);
   return length === 0 || length > SUMMARY_WORDS_LENGTH_MAX ? () => noWords : wordsOf;
 }
 
-/** Whoever looks at a finished run is told which modules had an `if`, and which could fail. Of much text it keeps none. */
+/**
+ * Returns a function that selects a module's `if` and `continue-on-error`, which views of a
+ * finished run show. If the conditions exceed the run's budget, none are kept.
+ */
 export function keptConditions({ modules }: RunSpec): (position: number) => ModuleSummary {
   const length = modules.reduce(
     (sum, { condition }) => sum + (condition?.text.length ?? 0) + (condition?.written?.length ?? 0),
@@ -57,7 +66,10 @@ export function keptConditions({ modules }: RunSpec): (position: number) => Modu
   };
 }
 
-/** What a finished run keeps of its spec: names, needs, what people said of modules, parameters, all of `runRest`, and which blobs it came with. */
+/**
+ * Returns the spec that a finished run keeps: names, dependencies, descriptive fields, parameters,
+ * all of `runRest`, and references to submitted blobs.
+ */
 export function summarySpec(
   spec: RunSpec,
   itemNames: (position: number) => ModuleSummary = () => noWords,

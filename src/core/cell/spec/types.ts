@@ -1,7 +1,6 @@
 /**
- * What a cell agrees on: the specification of runs, the commands in the log, the events that applying them causes, and
- * the views that people and programs read. Times in commands are wall-clock milliseconds stamped by the leader; the
- * reducer itself has no clock.
+ * Re-exports the types that a cell's members agree on: run specs, commands, replies and events.
+ * Times in commands are wall-clock milliseconds set by the leader; the reducer itself has no clock.
  */
 
 export type { Capabilities } from '../../../records/capabilities.ts';

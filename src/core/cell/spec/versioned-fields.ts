@@ -1,6 +1,7 @@
 /**
- * What runs say that versions before some level would execute in another way. There it is refused and never left out: so where
- * two specifications differ in it, they are two.
+ * A pipeline feature that versions below some level would run differently. A cluster with such a
+ * version refuses the run instead of dropping the feature, so two specs that differ in the feature
+ * are different requests.
  */
 import { SkeinError } from '../../../errors.ts';
 import { specAtLevel } from '../../../records/run.ts';
@@ -11,15 +12,15 @@ import { withoutOrigin } from './source.ts';
 import type { ModuleSpec, RunSpec } from './types.ts';
 
 interface NewerWord {
-  /** Level of the first version that knows it. */
+  /** The first level that supports the feature. */
   readonly since: number;
-  /** For people. */
+  /** The name of the feature in error messages. */
   readonly name: string;
-  /** What a run says with it; undefined when it does not. */
+  /** Returns how a spec uses the feature, or undefined if it does not. */
   readonly said: (spec: RunSpec) => unknown;
 }
 
-/** Words of level 3 that the node has to know which executes the module, not only who leads. */
+/** The level-3 features that the executing node must support, and not just the leader. */
 const wordsOfExecution: readonly {
   readonly name: string;
   readonly said: (module: ModuleSpec) => unknown;
@@ -95,12 +96,15 @@ const words: readonly NewerWord[] = [
   ...wordsOfExecution.map(({ name, said }) => ({ since: 3, name, said: ofModules(said) })),
 ];
 
-/** Whether a node has to be of level 3 to execute it as it says. */
+/** Whether a module can run correctly only on a node of level 3 or higher. */
 export function needsLevel3(module: ModuleSpec): boolean {
   return wordsOfExecution.some(({ said }) => said(module) !== undefined);
 }
 
-/** By module that says something. */
+/**
+ * Turns a test of one module into a test of a spec, which lists each module that uses the feature
+ * with its value.
+ */
 function ofModules(said: (module: ModuleSpec) => unknown): NewerWord['said'] {
   return ({ modules }) => {
     const all = modules.flatMap((module) => {
@@ -111,12 +115,18 @@ function ofModules(said: (module: ModuleSpec) => unknown): NewerWord['said'] {
   };
 }
 
-/** The first thing that a run says and versions of this level do not know, for people; undefined when there is none. */
+/**
+ * Returns the name of the first feature that a spec uses and `level` does not support, or
+ * undefined.
+ */
 export function unknownAt(level: number, spec: RunSpec): string | undefined {
   return words.find(({ since, said }) => since > level && said(spec) !== undefined)?.name;
 }
 
-/** @param word what `unknownAt` found. */
+/**
+ * Returns the error for a feature that some node does not support.
+ * @param word The result of `unknownAt`.
+ */
 export function needsNewer(word: string): SkeinError {
   return new SkeinError(
     'VERSION_MISMATCH',
@@ -124,21 +134,31 @@ export function needsNewer(word: string): SkeinError {
   );
 }
 
-/** The specification without what versions of this level do not know. The same one where it says no more. */
+/**
+ * Removes the fields that `level` does not support from a spec. Returns the same object if it has
+ * none.
+ */
 export function reducedTo(level: number, given: RunSpec): RunSpec {
   const spec = level < 2 ? withoutOrigin(given) : given;
   const params = level >= 1 ? spec.params : bareParams(spec.params);
   return specAtLevel(params === spec.params ? spec : { ...spec, params }, level);
 }
 
-/** Modules of a part, `build/compile`: later versions write what the same file says of them in other words. */
+/**
+ * Removes the modules of reusable pipelines, such as `build/compile`, because different versions
+ * compile them differently.
+ */
 function withoutParts(spec: RunSpec): RunSpec {
   return { ...spec, modules: spec.modules.filter(({ name }) => !name.includes('/')) };
 }
 
-/** The same text for two specifications that say the same with these words, whatever the level of the cell was when they came. */
+/**
+ * Returns a fingerprint of the versioned features that a spec uses. It does not depend on the
+ * cell's level at the time of submission.
+ */
 export function newerWords(spec: RunSpec): string {
   const own = withoutParts(spec);
-  // What came to a word later may have been left out.
+  // Subfields added after a feature's own level may have been dropped on submission, so ignore
+  // them.
   return jsonText(words.map(({ since, said }) => (said(specAtLevel(own, since)) ?? null) as never));
 }

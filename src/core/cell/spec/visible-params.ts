@@ -1,7 +1,8 @@
 /**
- * What a module is shown of the parameters of its run. All of them; only a cached command is not shown files that came with
- * the run and that it neither takes nor names, so that its result does not depend on them: another sample to try a program
- * on shall not have the program compiled again. Both the key of the result and the execution go by this.
+ * Decides which of a run's parameters a module can see. Normally it sees all of them. A cached
+ * command does not see file parameters that it neither takes as inputs nor mentions, so that its
+ * result does not depend on them. For example, a new test sample does not cause a recompile. Both
+ * the cache key and the execution use this rule.
  */
 import { filesOf, submittedFiles } from './files.ts';
 import type { ModuleSpec, RunSpec } from './types.ts';
@@ -11,7 +12,10 @@ type Params = RunSpec['params'];
 
 interface Seen {
   readonly byModule: Map<number, Params>;
-  /** By the names that are left out: modules that are shown the same have the same object. */
+  /**
+   * The visible parameters, keyed by the hidden names, so that modules which see the same ones
+   * share an object.
+   */
   readonly byHidden: Map<string, Params>;
 }
 
@@ -51,7 +55,8 @@ function hiddenNames(
   );
   if (module.foreach?.source.type === 'param') taken.add(module.foreach.source.param);
   const text = [command, ...Object.values(module.env), ...Object.values(common)].join('\n');
-  // All of them at once, or by a name that is computed: `toJSON(params)`, `params['a']`.
+  // The module may read any parameter if it uses all of them or a computed name: `toJSON(params)`,
+  // `params['a']`.
   if (/\bparams\b(?!\s*\.\s*[A-Za-z_])|SKEIN_PARAMS_FILE/.test(text)) return [];
   return files.filter((name) => !taken.has(name) && !text.includes(name)).sort();
 }

@@ -1,4 +1,4 @@
-/** What views, planners and the leader's timers read. Nothing here changes the state. */
+/** Read-only helpers for views, the planner and the leader's timers. */
 import type { Fence, NodeId } from '../../lib/ids.ts';
 import { namesOf, numberOf } from './lineage.ts';
 import { parseRunId, runNumberOfShort } from '../spec/run-id.ts';
@@ -11,13 +11,16 @@ import {
 } from './state.ts';
 import type { ModuleSpec } from '../spec/types.ts';
 
-/** Live and finished runs, newest first; stops early if the caller does. */
+/** Yields the live and finished runs, newest first. */
 export function* runsNewestFirst(state: CellState): Generator<RunRecord> {
   const numbers = [...state.runs.keys()];
   for (let i = numbers.length - 1; i >= 0; i--) yield state.runs.get(numbers[i]!)!;
 }
 
-/** Names the run that was submitted last; no id begins so, since none has an l. */
+/**
+ * The alias for the most recently submitted run. It cannot be a prefix of an id, because ids never
+ * contain the letter l.
+ */
 const LATEST = 'latest';
 
 export function isLatest(text: string): boolean {
@@ -25,8 +28,9 @@ export function isLatest(text: string): boolean {
 }
 
 /**
- * @param text a whole run id, its short part, a prefix of either, or `latest`.
- * @returns undefined when no run has it, or more than one.
+ * Looks up a run.
+ * @param text A full run id, its short part, a prefix of either, or `latest`.
+ * @returns undefined if no run matches, or several do.
  */
 export function findRun(state: CellState, text: string): RunRecord | undefined {
   if (isLatest(text)) return runsNewestFirst(state).next().value ?? undefined;
@@ -43,7 +47,10 @@ export function findRun(state: CellState, text: string): RunRecord | undefined {
   return found;
 }
 
-/** Runs with this whole short part, one of each cell that there were. */
+/**
+ * Returns the runs with exactly this short id. There is at most one for each cell that runs
+ * originate from.
+ */
 function wholeIds(state: CellState, short: string, cell: string): RunRecord[] {
   const runs: RunRecord[] = [];
   for (const name of namesOf(state)) {
@@ -55,28 +62,31 @@ function wholeIds(state: CellState, short: string, cell: string): RunRecord[] {
   return runs;
 }
 
-/** The specification of a module; that of an item is that of its module with `foreach`. */
+/** Returns the spec of a module. An item has the spec of its `foreach` module. */
 export function specOf({ run, template }: ModuleRecord): ModuleSpec {
   return run.spec.modules[template]!;
 }
 
-/** As people see it: `encode`, or for an item `encode[3]`. */
+/** Returns a module's name: `encode`, or `encode[3]` for an item. */
 export function moduleName(module: ModuleRecord): string {
   const { name } = specOf(module);
   return module.item === -1 ? name : `${name}[${module.item}]`;
 }
 
-/** Needs that have not succeeded, or not again; an item has those of its module. */
+/**
+ * Counts the dependencies that a module is still waiting for. An item has those of its `foreach`
+ * module.
+ */
 export function openNeeds({ run, template }: ModuleRecord): number {
   return run.modules[template]!.waitingOn;
 }
 
-/** Executions of a run that are under way, as far as the log knows. */
+/** Counts the executions of a run that are in progress, according to the log. */
 export function liveClaims(run: RunRecord): number {
   return countOf(run, 'claimed') + run.hedges - run.awaitingCopies;
 }
 
-/** Fences of the live claims of a module: none, one, or two when it is hedged. */
+/** Returns the fences of a module's live claims: none, one, or two if it is hedged. */
 export function liveFences({ session, fence, hedge }: ModuleRecord): readonly Fence[] {
   if (session === 0) return [];
   return hedge === null ? [fence] : [fence, hedge.fence];
@@ -86,7 +96,10 @@ export function sessionOf(state: CellState, node: NodeId): SessionRecord | undef
   return state.sessions.get(state.sessionOfNode.get(node) ?? 0);
 }
 
-/** Why it was cancelled, also while it still cleans up. */
+/**
+ * Returns the reason why a run was cancelled, even while it is still cleaning up, or undefined if
+ * it was not.
+ */
 export function cancelledFor({ phase, reason, flow }: RunRecord): string | undefined {
   if (phase === 'cancelled') return reason;
   return flow?.ending?.cancelled === true ? flow.ending.reason : undefined;

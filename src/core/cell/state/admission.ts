@@ -1,4 +1,7 @@
-/** What stands between a ready module and a claim, whatever the node: pauses, the limits of its run and its own. */
+/**
+ * The node-independent checks that can block a ready module: pauses, the limits of its run, and its
+ * own limits.
+ */
 import { mutant } from '../../lib/mutants.ts';
 import { liveClaims } from './accessors.ts';
 import { aheadOf } from './groups.ts';
@@ -7,14 +10,14 @@ import { waitsWithGroup, yieldProblem } from './remote-executions.ts';
 import { fullLimit } from './permits.ts';
 import type { CellState, ModuleRecord, RunRecord } from './state.ts';
 
-/** Nothing may be claimed now. */
+/** Whether the queue is paused, so that no module may be claimed. */
 export function queueIsPaused(state: CellState): boolean {
   return state.queuePaused !== null && !mutant(state.hooks, 'queue-pause-ignored');
 }
 
 /**
- * Why modules of this run may not be claimed now, whichever they are; '' when they may.
- * @param pending claims that the state does not know of yet, for the planner.
+ * Returns why no module of a run may be claimed now, or '' if claims are allowed.
+ * @param pending The number of claims that the planner has proposed but that are not applied yet.
  */
 export function runProblem(state: CellState, run: RunRecord, pending = 0): string {
   if (run.paused !== null && !mutant(state.hooks, 'run-pause-ignored')) return 'the run is paused';
@@ -30,7 +33,7 @@ export function runProblem(state: CellState, run: RunRecord, pending = 0): strin
   return yieldProblem(state, run);
 }
 
-/** Why a ready module is not to be claimed by any node now, or ''. */
+/** Returns why no node may claim a ready module now, or ''. */
 export function admissionProblem(state: CellState, module: ModuleRecord): string {
   if (queueIsPaused(state)) return 'the queue is paused';
   const problem = runProblem(state, module.run);

@@ -3,20 +3,23 @@ import { blobsOf, blobsOfOutcome, broughtFiles, type BlobRef } from '../spec/fil
 import type { ModuleRecord, RunRecord } from './state.ts';
 
 /**
- * Every blob that the cell's record of a run names, some more than once. What such a run may still need, or shall give to
- * whoever asks, is these blobs and the files that the trees among them list.
+ * Yields every blob that a run's record refers to, possibly more than once. These blobs, and the
+ * files listed by the trees among them, are all that the run can still need or serve.
  */
 export function* blobRefs(run: RunRecord): Generator<BlobRef> {
   for (const files of broughtFiles(run.spec)) yield* blobsOf(files);
   yield* madeBlobRefs(run);
 }
 
-/** Of these what its modules left: what came with it is its user's. */
+/**
+ * Yields the blobs that a run's modules produced. Blobs submitted with the run are excluded,
+ * because they belong to the user.
+ */
 export function* madeBlobRefs(run: RunRecord): Generator<BlobRef> {
   for (const module of run.modules) yield* moduleBlobRefs(module);
 }
 
-/** Of what one module left: files, logs of its executions, and what its next one begins with. */
+/** Yields the blobs of one module: its checkpoint, its outputs and the logs of its executions. */
 function* moduleBlobRefs(module: ModuleRecord): Generator<BlobRef> {
   const { outcome, checkpoint } = module;
   if (checkpoint !== null) yield* blobsOf(checkpoint.files);
@@ -24,7 +27,10 @@ function* moduleBlobRefs(module: ModuleRecord): Generator<BlobRef> {
   yield* logRefs(module);
 }
 
-/** What its executions printed, when that is more than the log of the cell keeps. */
+/**
+ * Yields the log blobs of a module's executions. A log is a blob only if it is longer than the tail
+ * kept in the state.
+ */
 export function* logRefs({ outcome, executions }: ModuleRecord): Generator<BlobRef> {
   if (outcome?.log !== undefined) yield { cid: outcome.log.cid, tree: false };
   for (const { log } of executions) if (log !== null) yield { cid: log.cid, tree: false };

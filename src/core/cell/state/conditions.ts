@@ -1,11 +1,13 @@
 /**
- * The one rule of who may begin: reducer, waves, `foreach`, reruns, foresight and explanations ask here.
+ * Decides whether a module may start. The reducer, waves, `foreach`, reruns, the planner and
+ * explanations all use these rules.
  *
- * In most runs every module waits for the success of all that it needs, and is skipped as soon as that cannot come. A run
- * in which a module says otherwise (`if`, `continue-on-error`) has a `Flow`: there each module waits until all that it
- * needs has ended, however it did, and is judged then. How its needs stand is one of four words, as at GitHub; a condition
- * names those under which the module is executed. Only what also depends on results and outputs is left open: whoever
- * leads evaluates that once, for all four words, and the log keeps the answer (DESIGN.md).
+ * In most runs, a module waits for all its dependencies to succeed, and is skipped as soon as that
+ * is impossible. A run that uses `if` or `continue-on-error` has a `Flow` instead. There, a module
+ * waits until all its dependencies have ended, and is then judged. The dependencies have one of
+ * four statuses, as in GitHub Actions, and a condition lists the statuses under which the module
+ * runs. A condition that also reads results or outputs is called open. The leader evaluates it
+ * once, for all four statuses, and the log records the result. See DESIGN.md.
  */
 import { specOf } from './accessors.ts';
 import {
@@ -19,13 +21,13 @@ import {
 import type { Condition, ModuleSpec } from '../spec/types.ts';
 
 /**
- * How a module, or what it needs, stands: with all that came before it, so that a failure is seen from however far behind.
- * Bits, since a condition names some of them.
+ * The status of a module or of its dependencies. It includes all ancestors, so that a failure is
+ * visible at any distance. Statuses are bits, because a condition can list several.
  */
 export const SUCCESS = 1;
 export const FAILURE = 2;
 export const SKIPPED = 4;
-/** The run was cancelled: nothing else counts then. */
+/** The run was cancelled, which overrides every other status. */
 export const CANCELLED = 8;
 
 /** Whether a run with these modules has a `Flow`. */
@@ -40,7 +42,10 @@ export function hasConditions(modules: readonly ModuleSpec[]): boolean {
   );
 }
 
-/** What a module needs, without that after which it only comes. */
+/**
+ * Returns the dependencies whose results matter to a module, without those that only order it
+ * (`after`).
+ */
 export function countingNeeds({ needs, after }: ModuleSpec): readonly number[] {
   return after === undefined ? needs : needs.filter((need) => !after.includes(need));
 }
@@ -51,18 +56,18 @@ export function newFlow(modules: readonly ModuleSpec[]): Flow | null {
     : null;
 }
 
-/** The `if` of a module as it stands in its file; '' = it has none. */
+/** Returns a module's `if` as written in the pipeline file, or '' if it has none. */
 export function conditionText({ condition }: Pick<ModuleSpec, 'condition'>): string {
   return condition?.written ?? condition?.text ?? '';
 }
 
-/** What people are told of a module's `if` and `continue-on-error`. */
+/** A module's `if` and `continue-on-error`, as shown to users. */
 export interface Terms {
   readonly if?: string;
   readonly continueOnError?: boolean;
 }
 
-/** Empty for most modules. */
+/** Returns the `Terms` of a module, which are empty for most modules. */
 export function termsOf(module: ModuleSpec, mayFail = module.continueOnError === true): Terms {
   const text = conditionText(module);
   return {
@@ -71,14 +76,17 @@ export function termsOf(module: ModuleSpec, mayFail = module.continueOnError ===
   };
 }
 
-/** It failed, and the run with it. */
+/** Whether a module has failed in a way that fails its run. */
 export function isFault(module: ModuleRecord): boolean {
   return module.phase === 'failed' && !isExcused(module);
 }
 
 const excusedSets = new WeakMap<readonly number[], ReadonlySet<number>>();
 
-/** Whether it may fail. Where only some items may, their module is excused when no other one has failed. */
+/**
+ * Whether `continue-on-error` allows a module to fail. If it applies only to some items, the
+ * `foreach` module is excused when no other item has failed.
+ */
 export function isExcused(module: ModuleRecord): boolean {
   const { continueOnError, excusedItems } = specOf(module);
   if (continueOnError === true || excusedItems === undefined) return continueOnError === true;
@@ -92,19 +100,19 @@ export function isExcused(module: ModuleRecord): boolean {
   return failed.length > 0 && failed.every(({ item }) => excused.has(item));
 }
 
-/** Whether a module waits no more for this one, which it needs. */
+/** Whether a dependency no longer blocks its dependants. */
 export function isMet({ run, phase }: ModuleRecord): boolean {
   return run.flow === null ? phase === 'succeeded' : isFinal(phase);
 }
 
-/** What a module still waits for; an item waits for nothing itself. */
+/** Counts the dependencies that a module is still waiting for. Items have none of their own. */
 export function countUnmet(module: ModuleRecord): number {
   if (module.item !== -1) return 0;
   const { modules } = module.run;
   return specOf(module).needs.reduce((count, need) => count + (isMet(modules[need]!) ? 0 : 1), 0);
 }
 
-/** How what a module needs stands, as far as it has ended. */
+/** Returns the combined status of a module's dependencies that have ended so far. */
 export function standingOfNeeds(module: ModuleRecord): number {
   const { flow } = module.run;
   if (flow === null) return SUCCESS;
@@ -118,7 +126,7 @@ function worst({ standings }: Flow, needs: readonly number[]): number {
   return (all & FAILURE) !== 0 ? FAILURE : (all & SKIPPED) !== 0 ? SKIPPED : SUCCESS;
 }
 
-/** How a module stands that has just ended. */
+/** Returns the status of a module that has just ended. */
 export function standingOf(module: ModuleRecord, flow: Flow): number {
   const above = worst(flow, countingNeeds(specOf(module)));
   if (isFault(module)) return FAILURE;
@@ -129,8 +137,9 @@ export function standingOf(module: ModuleRecord, flow: Flow): number {
 const ordinary: Pick<Condition, 'under' | 'open'> = { under: SUCCESS, open: false };
 
 /**
- * What becomes of a module when all that it needs has ended, or of one that has begun when something has changed since.
- * `ask`: its condition has to be evaluated.
+ * Decides whether a module runs or is skipped, once its dependencies have ended. It is also used to
+ * recheck a started module after a change. `ask` means that the leader must evaluate the condition
+ * first.
  */
 export function judge(module: ModuleRecord): 'run' | 'skip' | 'ask' {
   const { run, index, template } = module;
@@ -143,7 +152,10 @@ export function judge(module: ModuleRecord): 'run' | 'skip' | 'ask' {
   return open && (answer! & standing) === 0 ? 'skip' : 'run';
 }
 
-/** Its condition is open, and nobody has evaluated it. An item goes with its module. */
+/**
+ * Whether a module has an open condition that the leader has not evaluated yet. An item follows its
+ * `foreach` module.
+ */
 export function isUnanswered({ run, template }: ModuleRecord): boolean {
   return (
     run.flow !== null &&
@@ -152,7 +164,7 @@ export function isUnanswered({ run, template }: ModuleRecord): boolean {
   );
 }
 
-/** Whether a module begins as soon as what it still waits for has succeeded. */
+/** Whether a module will start as soon as its remaining dependencies succeed. */
 export function followsSuccess(module: ModuleRecord): boolean {
   const { condition } = specOf(module);
   return (
@@ -161,15 +173,15 @@ export function followsSuccess(module: ModuleRecord): boolean {
 }
 
 /**
- * Whether a run can end: all modules are final, and the files that it took over are confirmed. A run that failed need
- * not wait for those.
+ * Whether a run can end: all modules are final, and the files of reused results are confirmed to
+ * exist. A failed or cancelled run does not wait for that confirmation.
  */
 export function isDone(run: RunRecord): boolean {
   if (openModules(run) > 0) return false;
   return run.unconfirmed.size === 0 || (run.flow?.ending ?? null) !== null || hasFault(run);
 }
 
-/** Whether anything went wrong that the run does not get over. */
+/** Whether a run has a failure that `continue-on-error` does not excuse. */
 export function hasFault(run: RunRecord): boolean {
   return countOf(run, 'failed') > 0 && (run.flow === null || run.modules.some(isFault));
 }

@@ -1,6 +1,7 @@
 /**
- * Copies of files: how many nodes must have what a module left before its result counts, which nodes have it, and who still
- * needs it (PROTOCOL §6). A holder is a node and not a session, so that one that comes back is one again at once.
+ * Tracks the replication of output files: how many nodes must have them before a result counts,
+ * which nodes have them, and which modules still need them. A holder is a node rather than a
+ * session, so its copies count again as soon as it reconnects. See docs/internals/claims.md.
  */
 import type { NodeId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
@@ -11,10 +12,16 @@ import { editModule } from './mutate.ts';
 import { isFinal, isRunFinal, type CellState, type ModuleRecord } from './state.ts';
 import type { LostItem, ModuleSpec, ResultItem, RunSpec } from '../spec/types.ts';
 
-/** Copies that there shall be of what a run gives, and of what cannot be made a second time. */
+/**
+ * The number of copies required for a run's final artifacts and for the outputs of effectful
+ * modules.
+ */
 const SAFE_COPIES = 2;
 
-/** Outputs of others that a module takes, as inputs or as its list. */
+/**
+ * Returns the file outputs of other modules that a module consumes, as inputs or as its `foreach`
+ * list.
+ */
 export function takenFiles(
   module: ModuleSpec,
 ): { readonly module: number; readonly output: string }[] {
@@ -25,7 +32,8 @@ export function takenFiles(
 const givenBySpec = new WeakMap<RunSpec, ReadonlySet<number>>();
 
 /**
- * Positions of the modules that leave files which no other module takes: what the run gives to whoever submitted it.
+ * Returns the positions of the modules that produce final artifacts, which are file outputs that no
+ * other module consumes.
  */
 function givenModules(spec: RunSpec): ReadonlySet<number> {
   const known = givenBySpec.get(spec);
@@ -43,14 +51,17 @@ function givenModules(spec: RunSpec): ReadonlySet<number> {
   return given;
 }
 
-/** Copies that a module's files need for its result to count; 0 for one that leaves none. */
+/**
+ * Returns how many copies of a module's files must exist before its result counts, or 0 if it has
+ * no file outputs.
+ */
 export function copiesWanted(spec: RunSpec, index: number): number {
   const module = spec.modules[index]!;
   if (filesOf(module).outputs.length === 0) return 0;
   return module.effectful || givenModules(spec).has(index) ? SAFE_COPIES : 1;
 }
 
-/** Those of its holders that have a session. */
+/** Returns the holders of a module's files that have an open session. */
 export function presentHolders(
   { sessionOfNode }: CellState,
   { holders }: Pick<ModuleRecord, 'holders'>,
@@ -58,17 +69,19 @@ export function presentHolders(
   return holders.filter((node) => sessionOfNode.has(node));
 }
 
-/** It has a recorded result with files, and its run is known. */
+/** Whether a module has succeeded with file outputs, and its run is still in the state. */
 export function isRecorded({ runs }: CellState, { run, phase, outcome }: ModuleRecord): boolean {
   return outcome?.files !== undefined && phase === 'succeeded' && runs.get(run.number) === run;
 }
 
-/** What it left in this generation, in a command. */
+/** Returns the reference to a module's current generation that commands use. */
 export function itemOf({ run, index, generation }: ModuleRecord): LostItem {
   return { run: run.number, module: index, generation };
 }
 
-/** Too few nodes have the files of this result, though more could. */
+/**
+ * Whether too few nodes have the files of a result, although another node could still store a copy.
+ */
 export function lacksCopies(
   state: CellState,
   { run, template }: ModuleRecord,
@@ -94,34 +107,40 @@ export function keepHolders(
   editModule(state, module).holders = fit.slice(0, HOLDERS_MAX);
 }
 
-/** Whether somebody takes an output of this module and has not ended, or, if `idle`, has not begun either. */
+/**
+ * Whether an unfinished module consumes a file output of this module. With `idle`, running
+ * consumers are ignored.
+ */
 function hasTakers({ run, template }: ModuleRecord, idle: boolean): boolean {
   for (let at = run.childStart[template]!; at < run.childStart[template + 1]!; at++) {
     const child = run.modules[run.childList[at]!]!;
     if (isFinal(child.phase) || (idle && child.phase === 'claimed')) continue;
     const expansion = child.phase === 'expanded' ? run.expansions.get(child.index)! : undefined;
-    // There may be 10,000 of them, and as many modules of which this is asked: so they are counted.
+    // Use the counters instead of scanning, because there may be 10,000 items and as many calls.
     if (expansion !== undefined && expansion.open - (idle ? expansion.claimed : 0) === 0) continue;
     if (takenFiles(specOf(child)).some((input) => input.module === template)) return true;
   }
   return false;
 }
 
-/** It left files, and its run lives and may come to something with them. */
+/** Whether a module produced files that its live run could still use. */
 function mayBeOfUse(module: ModuleRecord): boolean {
   const { run, phase, outcome } = module;
   if (outcome?.files === undefined || phase !== 'succeeded' || isRunFinal(run.phase)) return false;
-  // Where modules have conditions, somebody may take what there is.
+  // In a run with conditions, a dependant may use the outputs of a partly failed `foreach`.
   return run.flow !== null || !isLeftOver(module);
 }
 
-/** What one item left when another one has failed. */
+/** Whether a module is an item whose `foreach` module ended without succeeding. */
 function isLeftOver({ run, template, item }: ModuleRecord): boolean {
   const { phase } = run.modules[template]!;
   return item !== -1 && isFinal(phase) && phase !== 'succeeded';
 }
 
-/** Its files are of use to the run, which lives: somebody takes them, or the run gives them. */
+/**
+ * Whether a live run still needs a module's files, as inputs of unfinished modules or as final
+ * artifacts.
+ */
 export function areFilesWanted(module: ModuleRecord): boolean {
   return (
     mayBeOfUse(module) &&
@@ -129,14 +148,18 @@ export function areFilesWanted(module: ModuleRecord): boolean {
   );
 }
 
-/** Whoever cleans up, or goes on after a failure, has to do with what there is: lost files of this module stay so. */
+/**
+ * Whether a module's lost files stay lost. Modules that clean up or continue after a failure run
+ * with the files that are left.
+ */
 export function isNotMadeAgain(module: ModuleRecord): boolean {
   return isLeftOver(module) || (module.run.flow?.ending ?? null) !== null;
 }
 
 /**
- * They have to be made again if they are lost: who takes them has not begun (whoever is executed may have them already, and
- * says so when it has not), the run gives them, or it took them over and does not end before they are there.
+ * Whether a module must run again if its files are lost. That is so if they are final artifacts, if
+ * they belong to an unconfirmed reused result, or if a consumer has not started. A running consumer
+ * may already have them, and reports it if not.
  */
 export function areFilesMissed(module: ModuleRecord): boolean {
   const { run, index, template } = module;

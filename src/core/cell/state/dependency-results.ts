@@ -1,4 +1,7 @@
-/** How what a module needs has ended, as expressions and functions see it: in GitHub's words. */
+/**
+ * The results of a module's dependencies as expressions and functions see them, in the terms of
+ * GitHub Actions.
+ */
 import { moduleName, specOf } from './accessors.ts';
 import { isFault } from './conditions.ts';
 import { producersOf } from './foreach.ts';
@@ -9,11 +12,14 @@ import type { ModuleRecord, RunRecord } from './state.ts';
 export const results = ['success', 'failure', 'skipped', 'cancelled'] as const;
 
 export interface NeedEnd {
-  /** As `continue-on-error` lets it look. */
+  /** The result after applying `continue-on-error`. */
   readonly result: (typeof results)[number];
-  /** What really became of it. */
+  /** The actual result, before applying `continue-on-error`. */
   readonly outcome: (typeof results)[number];
-  /** What failed, in words: of a module with `foreach` each failed item, by its name. Only the first ones. */
+  /**
+   * The error messages of the first failures. A `foreach` module has one for each failed item, with
+   * the item's name.
+   */
   readonly failures: readonly string[];
 }
 
@@ -40,7 +46,10 @@ export function needEnd(run: RunRecord, position: number): NeedEnd {
   };
 }
 
-/** A worker has put the name of an item before its error; what the cluster found out itself lacks it. */
+/**
+ * Returns the error message of a failed module. Workers prefix an item's errors with its name; for
+ * errors that the cluster raised, the name is added here.
+ */
 function failureText(module: ModuleRecord): string {
   const error = shownError(module.outcome?.error);
   if (error === null) return moduleName(module);

@@ -1,8 +1,13 @@
-/** How long modules took before: an exponential average per (pipeline, module), for the planner. Successes only. */
+/**
+ * Learns module durations for the planner, as an exponential moving average per pipeline and
+ * module. Only successes count.
+ */
 import { LEARNED_MODULES_MAX, LEARNED_PIPELINES_MAX, LEARNED_WEIGHT } from '../spec/limits.ts';
 import type { CellState } from './state.ts';
 
-/** A submitted pipeline moves to the young end; the oldest one is forgotten when there are too many. */
+/**
+ * Marks a pipeline as recently submitted, and evicts the least recent one if there are too many.
+ */
 export function touchPipeline(state: CellState, pipeline: string): void {
   const { learned } = state;
   const averages = learned.get(pipeline) ?? new Map<string, number>();
@@ -13,7 +18,10 @@ export function touchPipeline(state: CellState, pipeline: string): void {
   learned.delete(oldest!);
 }
 
-/** Pipelines that were forgotten while their run went on, and modules over the limit, are not learned. */
+/**
+ * Records a duration. It is ignored if the pipeline was evicted during the run, or has too many
+ * modules.
+ */
 export function learnDuration(
   state: CellState,
   pipeline: string,
@@ -27,7 +35,7 @@ export function learnDuration(
   else if (averages.size < LEARNED_MODULES_MAX) averages.set(module, durationMs);
 }
 
-/** Average ms, or undefined when this module was never measured. */
+/** Returns a module's average duration in ms, or undefined if it was never measured. */
 export function learnedDurationMs(
   state: CellState,
   pipeline: string,

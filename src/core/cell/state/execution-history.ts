@@ -1,6 +1,7 @@
 /**
- * When the executions of a module were under way. The record of a module tells it of the last claim; here is what would be
- * forgotten with the next one. Cells below level 2 keep none of it, so that older versions can read them.
+ * Keeps the start and end times of a module's executions. The module record has them only for the
+ * last claim, so earlier ones are moved to its history. Cells below level 2 keep no history, so
+ * that older versions can read their snapshots.
  */
 import type { Fence } from '../../lib/ids.ts';
 import { ERROR_CODE_LENGTH_MAX, PAST_EXECUTIONS_MAX } from '../spec/limits.ts';
@@ -14,8 +15,8 @@ export function keepsTimes({ level }: CellState): boolean {
 }
 
 /**
- * The times with this execution among those that are over. Of one that is known already, only what is said of its end is new: it
- * was believed to be lost, and was not.
+ * Returns a module's history with an ended execution added. If the execution is already listed,
+ * because it was presumed lost, only the details of its end are updated.
  */
 export function pastWith(
   state: CellState,
@@ -40,7 +41,7 @@ export function pastWith(
     : past.map((one) => (one === known ? execution : one));
 }
 
-/** The history of a module together with executions that ended in another cell. */
+/** Returns a module's history together with executions that ended in another cell. */
 export function pastIncluding(
   { past }: ModuleRecord,
   more: readonly ExecutionTimes[],
@@ -55,7 +56,7 @@ export function memoryTaken({ memoryUsed, memoryAsked = 0 }: MemoryTaken): Memor
 
 type ClaimTimes = Pick<PastExecution, 'fence' | 'attempt' | 'nodeId' | 'readyAt' | 'claimedAt'>;
 
-/** A second execution did not wait for anything. */
+/** Returns the times of a claim. A hedge has no queueing time. */
 function claimTimes(module: ModuleRecord, fence: Fence): ClaimTimes {
   const { attempt, hedge } = module;
   if (hedge?.fence === fence) {
@@ -66,22 +67,23 @@ function claimTimes(module: ModuleRecord, fence: Fence): ClaimTimes {
   return { fence, attempt, nodeId, readyAt: readyAt(module), claimedAt: startedAt };
 }
 
-/** Wall ms since when the module can be claimed, or could before its last claim. */
+/** Returns the wall-clock time in ms at which a module last became claimable. */
 export function readyAt({ readyAt: at, run, template, item }: ModuleRecord): number {
   if (at !== 0) return at;
   return item === -1 ? run.submittedAt : run.modules[template]!.startedAt;
 }
 
-/** An execution of a module: one that is over, one that goes on, or the one that counts. */
+/** The times of any execution of a module, whether ended or running. */
 export interface ExecutionTimes extends Omit<PastExecution, 'end'> {
   readonly end: ExecutionEnd | 'running';
 }
 
-/** All that are known, in the order of their claims. */
+/** Returns all known executions of a module, in the order of their claims. */
 export function executionsOf(module: ModuleRecord): readonly ExecutionTimes[] {
   const { past, fence, acceptedFence, hedge, outcome, finishedAt, session, reusedFrom } = module;
   const known = new Map<Fence, ExecutionTimes>();
-  // What was printed is kept in cells of every level, and tells at least of whom.
+  // Cells of every level keep the logs of earlier executions, which give at least the node and the
+  // attempt.
   for (const { fence: earlier, attempt, nodeId, code } of module.executions)
     known.set(earlier, {
       fence: earlier,
@@ -126,10 +128,13 @@ export function executionsOf(module: ModuleRecord): readonly ExecutionTimes[] {
   return [...known.values()].toSorted((a, b) => a.fence - b.fence);
 }
 
-/** Of the execution whose result is recorded, which need not be that of the last claim; else of the last claim. */
+/**
+ * Returns the times of the execution whose result was recorded, which need not be the last claim.
+ * Without a result, returns those of the last claim.
+ */
 export function countingTimes(module: ModuleRecord): ClaimTimes {
   const { past, fence, acceptedFence } = module;
-  // It may have been believed to be lost.
+  // The execution is in the history if it was presumed lost before its result arrived.
   const known = past.find((execution) => execution.fence === acceptedFence);
   return (
     known ?? {

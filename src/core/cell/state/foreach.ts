@@ -1,7 +1,8 @@
 /**
- * Run-time fan-out. A module with `foreach` is one module of the specification, the template. When its needs have
- * succeeded its list is known: each item becomes a module of the run with a claim, retries and a result of its own. The
- * template is open until all of them are final; its end is what those that need it wait for.
+ * Run-time fan-out. A module with `foreach` is a single module in the spec, called the template.
+ * Once its dependencies have succeeded, its list is known, and each item becomes a module of the
+ * run with its own claim, retries and result. The template stays open until all items have ended,
+ * and its dependants wait for the template.
  */
 import { assert } from '../../lib/assert.ts';
 import { Hasher } from '../../lib/hash.ts';
@@ -22,14 +23,14 @@ import type { FilesRef, Json, Limit, ModuleSpec, Outcome } from '../spec/types.t
 import { ownKey } from '../spec/policy.ts';
 import { sentence } from '../spec/sentences.ts';
 
-/** What one item is: a value, or the file at this position of an output. */
+/** The content of one item: a value, or the file at `position` in an output. */
 export type ItemSource =
   | ({ readonly type: 'value' } & Noted)
   | { readonly type: 'file'; readonly files: FilesRef; readonly position: number };
 
 const NAMES_SHOWN_MAX = 5;
 
-/** Why a list cannot be used, in words. */
+/** The error message for a list that cannot be used. */
 interface ListProblem {
   readonly problem: string;
 }
@@ -38,7 +39,10 @@ function isProblem(list: NotedList | ListProblem): list is ListProblem {
   return 'problem' in list;
 }
 
-/** Those whose results a need stands for: itself, or its items in their order. */
+/**
+ * Returns the modules that produce a dependency's results: the module itself, or its items in
+ * order.
+ */
 export function producersOf(run: RunRecord, position: number): readonly ModuleRecord[] {
   const expansion = run.expansions.get(position);
   return expansion === undefined
@@ -53,10 +57,13 @@ export function itemsOf(
   return modules.slice(first, first + count);
 }
 
-/** By the outcome of the module with `foreach`, where some items may have failed. */
+/** Memoises `giversOf` by the outcome of the `foreach` module. */
 const giversByOutcome = new WeakMap<Outcome, readonly ModuleRecord[]>();
 
-/** Those of them that others get something from: what failed, or was not executed, gives nothing. */
+/**
+ * Like `producersOf`, but without failed, skipped and cancelled modules, which contribute no
+ * outputs.
+ */
 function giversOf(run: RunRecord, position: number): readonly ModuleRecord[] {
   if (run.flow === null) return producersOf(run, position);
   const { outcome } = run.modules[position]!;
@@ -67,29 +74,37 @@ function giversOf(run: RunRecord, position: number): readonly ModuleRecord[] {
   return givers;
 }
 
-/** One of them, without a list of all. */
+/** Returns `giversOf(run, position)[at]`, without building the list where possible. */
 function giverAt(run: RunRecord, position: number, at: number): ModuleRecord | undefined {
   return run.flow === null
     ? run.modules[(run.expansions.get(position)?.first ?? position) + at]
     : giversOf(run, position)[at];
 }
 
-/** One that is made again gives something later. */
+/**
+ * Whether a module has outputs or may still produce them, for example because it is running again.
+ */
 function mayGive({ phase }: ModuleRecord): boolean {
   return phase === 'succeeded' || !isFinal(phase);
 }
 
-/** The files of an output: one of each of those that left it. */
+/**
+ * Returns the files of a dependency's output, with one entry for each module or item that produced
+ * it.
+ */
 export function filesOfNeed(run: RunRecord, position: number, output: string): FilesRef[] {
   return giversOf(run, position).flatMap(({ outcome }) => own(outcome?.files, output) ?? []);
 }
 
-/** By the outcome of the module with `foreach`, when its items have ended; one that was cancelled has none, and stands for it. */
+/**
+ * Memoises `valuesOfNeed` by the outcome of the finished `foreach` module, or by the module if it
+ * was cancelled and has no outcome.
+ */
 const gathered = new WeakMap<Outcome | ModuleRecord, Outcome['values']>();
 
 /**
- * The output values of a need; of one with `foreach` each is a list with what the items gave, null for those that
- * gave none.
+ * Returns the output values of a dependency. For a `foreach` module each value is a list with one
+ * entry per item, which is null if the item did not set that output.
  */
 export function valuesOfNeed(run: RunRecord, position: number): Outcome['values'] {
   const module = run.modules[position]!;
@@ -108,7 +123,10 @@ export function valuesOfNeed(run: RunRecord, position: number): Outcome['values'
   return values;
 }
 
-/** Call when an item of a module that has ended gets another result. */
+/**
+ * Clears the memoised results of a finished `foreach` module. Call it when one of its items gets a
+ * different result.
+ */
 export function forgetGathered(template: ModuleRecord): void {
   const { outcome } = template;
   gathered.delete(outcome ?? template);
@@ -117,7 +135,10 @@ export function forgetGathered(template: ModuleRecord): void {
   startsByOutcome.delete(outcome);
 }
 
-/** The values that an item gets from one of its needs, without the list that it is an item of. */
+/**
+ * Returns the output values that an item receives from a dependency, without the list that the item
+ * comes from.
+ */
 export function valuesForItem(item: ModuleRecord, position: number): Outcome['values'] {
   const values = valuesOfNeed(item.run, position);
   const spec = specOf(item);
@@ -127,7 +148,10 @@ export function valuesForItem(item: ModuleRecord, position: number): Outcome['va
   return rest;
 }
 
-/** @returns how many items there are, or why there can be none. The needs have succeeded. */
+/**
+ * Returns the number of items in a list, or why the list is invalid. The dependencies must have
+ * succeeded.
+ */
 export function countItems(run: RunRecord, { source }: ForeachSpec): number | ListProblem {
   const count = isFiles(source) ? countFiles(run, source) : countValues(run, source);
   if (typeof count !== 'number' || count <= FOREACH_ITEMS_MAX) return count;
@@ -141,15 +165,15 @@ export function isFiles(source: ForeachSource): source is FilesSource {
   return source.type === 'files' || source.type === 'param';
 }
 
-/** One of the lists that together are the whole, and the position in it. */
+/** The location of one file in a `foreach` list, which may span the outputs of several modules. */
 interface ListedFile {
   readonly files: FilesRef;
   readonly position: number;
-  /** Digests of the files, one after the other; undefined when the module that left them told none. */
+  /** The concatenated digests of the files, or undefined if their producer reported none. */
   readonly digests: Uint8Array | undefined;
-  /** Nodes that have them, as far as the log knows. */
+  /** The nodes that store the files, according to the log. */
   readonly holders: readonly NodeId[];
-  /** Who left them; undefined for what came with the run. */
+  /** The module that produced the files, or undefined if they were submitted with the run. */
   readonly producer: ModuleRecord | undefined;
 }
 
@@ -160,8 +184,8 @@ function countFiles(run: RunRecord, source: FilesSource): number {
 }
 
 /**
- * Where in the list the files of each item begin, and where the list ends; by the outcome of their module, which is
- * another one when an item was made again.
+ * Memoises the offset of each producer's files in a list, followed by the list's length. The key is
+ * the outcome of the producing module, which is replaced when one of its items runs again.
  */
 const startsByOutcome = new WeakMap<Outcome, Map<string, readonly number[]>>();
 
@@ -195,7 +219,8 @@ function fileAt(run: RunRecord, source: FilesSource, item: number): ListedFile |
   }
   const starts = startsOf(run, source);
   if (item >= starts.at(-1)!) return undefined;
-  // The last one that begins there: those before it left nothing.
+  // Find the last producer that starts at or before the item. Earlier ones with the same offset
+  // produced no files.
   let [from, to] = [0, starts.length - 1];
   while (to - from > 1) {
     const middle = (from + to) >> 1;
@@ -230,7 +255,7 @@ interface NotedList {
   readonly written?: readonly Json[];
 }
 
-/** Lists that came as text; an outcome never changes. */
+/** Memoises lists that were parsed from text. This is safe because an outcome never changes. */
 const parsedLists = new WeakMap<Outcome, Map<string, NotedList | ListProblem>>();
 
 function listOf(
@@ -269,7 +294,8 @@ function parsedList(text: string, what: OutputName, noted: boolean): NotedList |
   let written: Json | undefined;
   try {
     ({ value, written } = parseNoted(text));
-    // What is counted and compared is what versions before the first level see.
+    // Level-0 versions use plain `JSON.parse`, so counts and hashes must be based on the same
+    // values.
     if (!noted) value = JSON.parse(text) as Json;
   } catch {
     return { problem: sentence('listNotJson', what) };
@@ -295,7 +321,7 @@ function parsedMatrix(text: string, what: OutputName): NotedList | ListProblem {
   }
 }
 
-/** What this item is. Its list was counted when it was made of it. */
+/** Returns the value or file of an item. Its list was validated when the items were created. */
 export function itemSource(item: ModuleRecord): ItemSource {
   const { run } = item;
   const { source } = foreachOf(item);
@@ -319,7 +345,10 @@ function valueItem(
   return isProblem(list) ? { type: 'value', value: null } : valueAt(list, at);
 }
 
-/** What the items will be of a list of values, before they are made; none where the list cannot be used. */
+/**
+ * Returns the items that a list of values will expand to, or none if the list is invalid or
+ * consists of files.
+ */
 export function itemsAhead(run: RunRecord, foreach: ForeachSpec): readonly ItemSource[] {
   const { source } = foreach;
   const count = countItems(run, foreach);
@@ -330,13 +359,13 @@ export function itemsAhead(run: RunRecord, foreach: ForeachSpec): readonly ItemS
 function valueAt({ values, written }: NotedList, position: number): ItemSource {
   const value = values[position] ?? null;
   const text = written?.[position] ?? value;
-  // Most items hold no such numbers.
+  // Most items contain no number whose written form differs from its value, such as `3.10`.
   return written === undefined || jsonText(text) === jsonText(value)
     ? { type: 'value', value }
     : { type: 'value', value, written: text };
 }
 
-/** What the files of a list are called, '' where nobody told. */
+/** Returns the names of the files in a list, with '' for each file whose name was not reported. */
 export function namesOfFiles(run: RunRecord, source: FilesSource): readonly string[] {
   if (source.type === 'param') return namesIn(source.names ?? '').slice(0, countFiles(run, source));
   return giversOf(run, source.module).flatMap(({ outcome }) => {
@@ -346,7 +375,7 @@ export function namesOfFiles(run: RunRecord, source: FilesSource): readonly stri
   });
 }
 
-/** Where the file is that an item is; undefined for a value. */
+/** Returns the location of an item's file, or undefined if the item is a value. */
 export function listedFile(
   item: ModuleRecord,
 ): Pick<ListedFile, 'files' | 'holders' | 'producer'> | undefined {
@@ -360,7 +389,7 @@ function foreachOf(item: ModuleRecord): ForeachSpec {
   return foreach;
 }
 
-/** Adds what tells this item from the others: the value itself, or the digest of its file. */
+/** Hashes what distinguishes an item from the others: its value, or the digest of its file. */
 export function hashItem(hasher: Hasher, item: ModuleRecord): void {
   const { source } = foreachOf(item);
   const isNoted = source.type === 'list' || (source.type === 'value' && source.noted === true);
@@ -379,7 +408,10 @@ export function hashItem(hasher: Hasher, item: ModuleRecord): void {
   else hasher.bytes(digests.subarray(position * DIGEST_BYTES, (position + 1) * DIGEST_BYTES));
 }
 
-/** Whether an item depends on this output of a need through nothing but its own part of the list. */
+/**
+ * Whether the items use this output of a dependency only as their `foreach` list, so each depends
+ * on just its own entry.
+ */
 export function isOnlyList(spec: ModuleSpec, need: number, output: string): boolean {
   const { foreach, files } = spec;
   if (
@@ -403,7 +435,7 @@ const listedByModules = new WeakMap<
 >();
 const noOutputs: readonly string[] = [];
 
-/** Outputs of this module whose files some `foreach` goes over, sorted. */
+/** Returns the sorted names of a module's file outputs that some `foreach` iterates over. */
 export function listedOutputs(modules: readonly ModuleSpec[], template: number): readonly string[] {
   let listed = listedByModules.get(modules);
   if (listed === undefined) listedByModules.set(modules, (listed = allListed(modules)));
@@ -420,7 +452,10 @@ function allListed(modules: readonly ModuleSpec[]): ReadonlyMap<number, readonly
   return listed;
 }
 
-/** Adds the items to the run. @returns the expansion, all of whose items are ready. */
+/**
+ * Appends the items of a `foreach` module to the run.
+ * @returns The new expansion. All its items are ready.
+ */
 export function appendItems(run: RunRecord, template: ModuleRecord, count: number): Expansion {
   const expansion = newExpansion(run, template.index, count);
   const modules = run.modules as ModuleRecord[];
@@ -437,7 +472,10 @@ export function appendItems(run: RunRecord, template: ModuleRecord, count: numbe
   return expansion;
 }
 
-/** Undefined where all require the same. Equal ones are one object. */
+/**
+ * Returns the requirement of each item, or undefined if they are all the same. Equal requirements
+ * share one object.
+ */
 function requirementsOfItems({ action, foreach }: ModuleSpec): readonly Requirement[] | undefined {
   const known = new Map<string, Requirement>();
   return requiresOfItems(foreach)?.map((requires) => shared(known, { action, requires }));
@@ -456,12 +494,12 @@ function parallelKey(run: RunNumber, template: number): string {
 
 const noLimits: readonly Limit[] = [];
 
-/** The `max-parallel` of its `foreach`, of an item. */
+/** Returns the limit that enforces `max-parallel` for an item of a `foreach`, if there is one. */
 export function parallelLimits({ run, template, item }: ModuleRecord): readonly Limit[] {
   return item === -1 ? noLimits : (run.expansions.get(template)?.limits ?? noLimits);
 }
 
-/** The expansion that a module is an item of. */
+/** Returns the expansion that an item belongs to. */
 export function expansionOf(item: ModuleRecord): Expansion {
   const expansion = item.run.expansions.get(item.template);
   assert(item.item >= 0 && expansion !== undefined, 'an item belongs to an expansion');
@@ -469,8 +507,8 @@ export function expansionOf(item: ModuleRecord): Expansion {
 }
 
 /**
- * Modules as people count them: one with `foreach` is one while its list is unknown, then its items count in its
- * place.
+ * Returns the number of modules shown to users. A `foreach` module counts as one until it has
+ * items, and is then replaced by them.
  */
 export function shownTotal({ modules, expansions }: RunRecord): number {
   let total = modules.length;
@@ -478,7 +516,9 @@ export function shownTotal({ modules, expansions }: RunRecord): number {
   return total;
 }
 
-/** How many of the modules in this phase are not shown, since their items are. */
+/**
+ * Counts the `foreach` modules in a phase that are hidden because their items are shown instead.
+ */
 export function hiddenIn({ modules, expansions }: RunRecord, phase: ModuleRecord['phase']): number {
   let hidden = 0;
   for (const { template, count } of expansions.values())
@@ -486,7 +526,7 @@ export function hiddenIn({ modules, expansions }: RunRecord, phase: ModuleRecord
   return hidden;
 }
 
-/** In words, of a module whose items are executed or were. */
+/** Describes the progress of a `foreach` module's items for display. */
 export function itemsText({ run, index }: ModuleRecord): string {
   const expansion = run.expansions.get(index);
   if (expansion === undefined) return '';

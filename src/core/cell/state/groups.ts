@@ -1,8 +1,8 @@
 /**
- * Runs with `concurrency`: of those that name the same group at most one is under way. The one that came first has its turn,
- * and the others wait in the order in which they came; a merge may change that order (`turn`). Groups are derived from the
- * live runs. As with a limit (`permits.ts`) an execution that was only told to stop counts until it has: the next run does not
- * begin beside it.
+ * Concurrency groups. Of the runs that name the same group, at most one is in progress. The others
+ * wait in order of submission, which a merge may change (`turn`). Groups are derived from the live
+ * runs. As with limits (`permits.ts`), an execution that is being stopped counts until it has
+ * ended, so the next run never overlaps it.
  */
 import type { RunNumber } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
@@ -10,19 +10,22 @@ import { ownKey } from '../spec/policy.ts';
 import type { CellState, RunRecord, Seat, Group } from './state.ts';
 import type { CellEvent, Concurrency } from '../spec/types.ts';
 
-/** What a run of a group waits for. */
+/** The run that another run of the same group is waiting for. */
 export interface Ahead {
   readonly run: RunNumber;
-  /** That run has ended, and this execution of it has not stopped yet. */
+  /** Set if that run has ended, but this execution of it has not stopped yet. */
   readonly seat?: Seat;
 }
 
-/** Capital letters make no other group, as at GitHub. Only those of ASCII: which others there are depends on the Node.js. */
+/**
+ * Returns the permit key of a group. Names are case-insensitive, as in GitHub Actions. Only ASCII
+ * is folded, because Unicode case tables depend on the Node.js version.
+ */
 export function groupKeyOf(name: string): string {
   return ownKey(`group ${name.replace(/[A-Z]+/g, (letters) => letters.toLowerCase())}`);
 }
 
-/** A run begins to live. */
+/** Adds a live run to the end of its concurrency group, if it has one. */
 export function joinGroup({ groups }: CellState, run: RunRecord): void {
   const { concurrency } = run.spec;
   if (concurrency === undefined) return;
@@ -40,13 +43,13 @@ export function sortGroup({ runs }: Group): void {
   for (const run of sorted) runs.add(run);
 }
 
-/** The turn that puts a new run at the end of its group. */
+/** Returns the `turn` that places a new run at the end of its group. */
 export function lastTurn({ groups }: CellState, { spec: { concurrency } }: RunRecord): number {
   const group = concurrency === undefined ? undefined : groups.get(groupKeyOf(concurrency.group));
   return [...(group?.runs ?? [])].at(-1)?.turn ?? 0;
 }
 
-/** It has ended. */
+/** Removes a finished run from its group, and notifies the next run if it may now start. */
 export function leaveGroup(state: CellState, run: RunRecord, events: CellEvent[]): void {
   const { group } = run;
   if (group === null) return;
@@ -57,7 +60,7 @@ export function leaveGroup(state: CellState, run: RunRecord, events: CellEvent[]
   else if (hadItsTurn) tellTurn(state, group.key, events);
 }
 
-/** Runs that wait in a group. */
+/** Counts the runs that are waiting in a group. */
 export function waitingIn({ groups }: CellState, { group }: Concurrency): number {
   return Math.max(0, (groups.get(groupKeyOf(group))?.runs.size ?? 0) - 1);
 }
@@ -66,7 +69,10 @@ function firstOf({ runs }: Group): RunRecord | undefined {
   return runs.values().next().value;
 }
 
-/** @returns undefined when it is its turn, or it has no group. */
+/**
+ * Returns what a run is waiting for in its group, or undefined if it is the run's turn or it has no
+ * group.
+ */
 export function aheadOf(state: CellState, { group, number }: RunRecord): Ahead | undefined {
   if (group === null || mutant(state.hooks, 'group-ignored')) return undefined;
   const first = firstOf(group);
@@ -77,18 +83,22 @@ export function aheadOf(state: CellState, { group, number }: RunRecord): Ahead |
 }
 
 /**
- * Nothing of it has been done yet, and its turn has not come. Where two cells became one, a run that is under way may have
- * another one ahead: it waits too, and still has to clean up.
+ * Whether a run has not started and is waiting for its turn. After a merge, a started run can also
+ * be behind another one. It is not included here, because it still has to clean up if cancelled.
  */
 export function waitsForTurn(state: CellState, run: RunRecord): boolean {
   return run.startedAt === 0 && aheadOf(state, run) !== undefined;
 }
 
-/** Who ended, or stopped, may have been the last that the next run of its group has waited for. */
+/**
+ * Emits `runTurn` if the first run of a group is no longer blocked. Call it when a run or an
+ * execution of the group ends.
+ */
 export function tellTurn(state: CellState, key: string, events: CellEvent[]): void {
   const group = state.groups.get(key);
   const next = group === undefined ? undefined : firstOf(group);
-  // One that began in another cell may have had to wait here.
+  // A started run needs the event only if it started in another cell, since it may have had to wait
+  // here.
   if (next === undefined || (next.startedAt !== 0 && !next.shared)) return;
   if (aheadOf(state, next) !== undefined) return;
   events.push({ type: 'runTurn', run: next.number, runId: next.runId, at: state.now });

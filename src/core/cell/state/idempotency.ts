@@ -15,7 +15,10 @@ import type { CellState, ModuleRecord, RunRecord } from './state.ts';
 
 const requestDigests = new WeakMap<RunRecord, string>();
 
-/** @returns undefined in a cell of an earlier level, where the worker uses `legacyKey`. */
+/**
+ * Returns a module's idempotency key.
+ * @returns undefined below `TABLES_LEVEL`, where the worker uses `legacyKey`.
+ */
 export function idempotencyKeyOf(state: CellState, module: ModuleRecord): string | undefined {
   const { run } = module;
   if (state.level < TABLES_LEVEL || mutant(state.hooks, 'key-from-run-id')) return undefined;
@@ -29,12 +32,15 @@ export function idempotencyKeyOf(state: CellState, module: ModuleRecord): string
   return `${hasher.hex()}/${name}`;
 }
 
-/** The key as versions before `TABLES_LEVEL` compute it. */
+/** Returns the idempotency key as versions before `TABLES_LEVEL` compute it. */
 export function legacyKey(runId: string, module: string, inputsHash: string): string {
   return `${runId}/${module}/${inputsHash}`;
 }
 
-/** Name and parameters count because a request key may be used for other work once it is forgotten. */
+/**
+ * Hashes a run's request. The pipeline name and parameters are included, because a forgotten
+ * request key may be reused for other work.
+ */
 function requestDigest(run: RunRecord): string {
   let digest = requestDigests.get(run);
   if (digest === undefined) {

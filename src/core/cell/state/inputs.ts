@@ -1,6 +1,8 @@
 /**
- * What a module's execution depends on: what its needs left, files that came with the run, and of an item what it is. Two executions with the same inputs hash may
- * stand for each other, which is why a late result under an older fence can be accepted (PROTOCOL §6).
+ * Computes the inputs hash of a module from its dependencies' outputs, the files submitted with the
+ * run and, for an item, its value or file. Two executions with the same inputs hash are
+ * interchangeable, which is why a late result with an older fence can be accepted. See
+ * docs/internals/claims.md.
  */
 import { countingNeeds } from './conditions.ts';
 import { contentText, filesOf, filesOfParam } from '../spec/files.ts';
@@ -28,12 +30,15 @@ function valuesDigestOf(state: CellState, module: ModuleRecord): readonly number
   return digest;
 }
 
-/** Of a need that others go on without. */
+/** Whether a dependency ended without succeeding, in a run where its dependants may still run. */
 function isWithoutResult({ run, phase }: ModuleRecord): boolean {
   return run.flow !== null && isFinal(phase) && phase !== 'succeeded';
 }
 
-/** It makes a difference to those that go on all the same. */
+/**
+ * Returns the digest of a dependency that did not succeed. Its phase and error code can affect the
+ * dependants that still run.
+ */
 function withoutResult({ phase, outcome }: ModuleRecord): readonly number[] {
   return new Hasher()
     .text(phase)
@@ -50,14 +55,17 @@ function outcomeDigest(outcome: Outcome | null): readonly number[] {
     : emptyDigest;
 }
 
-/** Digest of what the items of a module with `foreach` left, in their order. */
+/** Returns the digest of the outputs of a `foreach` module's items, in order. */
 function gatheredDigest(state: CellState, items: readonly ModuleRecord[]): readonly number[] {
   const hasher = new Hasher().word(items.length);
   for (const item of items) for (const word of valuesDigestOf(state, item)) hasher.word(word);
   return hasher.digest();
 }
 
-/** What an item depends on of a need, its own part of the list aside: a changed file changes the hash of one item. */
+/**
+ * Returns the digest of a dependency's outputs without the `foreach` list, so that a changed file
+ * changes the hash of only one item.
+ */
 function digestBesideList(
   state: CellState,
   spec: ModuleSpec,
@@ -92,7 +100,7 @@ function besideList(spec: ModuleSpec, need: number, outcome: Outcome): Outcome {
   };
 }
 
-/** Of files what they hold counts, and the name under which a single one is found. */
+/** Describes file outputs for hashing, by their content and, for a single file, its name. */
 function digestsText(files: NonNullable<Outcome['files']>): string {
   return Object.keys(files)
     .sort()
@@ -103,18 +111,20 @@ function digestsText(files: NonNullable<Outcome['files']>): string {
     .join('\n');
 }
 
-/** Derived fields change neither the plain form nor the revision. */
+/**
+ * Memoises a digest. It is a derived field, so neither the snapshot nor the run's revision changes.
+ */
 function remember(_state: CellState, module: ModuleRecord, digest: readonly number[]): void {
   (module as { valuesDigest: readonly number[] | null }).valuesDigest = digest;
 }
 
 /**
- * Hash of the results of a module's needs and of its submitted files, 32 hex digits; '' while a need has not
- * succeeded. Of an item also of what it is.
+ * Returns the hash of a module's dependency results and submitted files as 32 hex digits, or ''
+ * while a dependency is still open. An item's hash also covers its value or file.
  */
 export function inputsHashOfModule(state: CellState, module: ModuleRecord): string {
   if (module.inputsHash !== '') return module.inputsHash;
-  // What a list was is not known any more once its run has ended; nothing counts then either.
+  // A finished run drops its `foreach` lists, and no longer accepts results anyway.
   if (openNeeds(module) !== 0 || (module.item !== -1 && module.run.summary)) return '';
   const hash = module.item === -1 ? needsHash(state, module) : itemHash(state, module);
   (module as { inputsHash: string }).inputsHash = hash;
@@ -142,7 +152,10 @@ function itemHash(state: CellState, item: ModuleRecord): string {
   return hasher.hex();
 }
 
-/** @returns '' for an unknown module, or one whose needs have not all succeeded. */
+/**
+ * Like `inputsHashOfModule`, but looks the module up.
+ * @returns '' if it is unknown or has open dependencies.
+ */
 export function inputsHashOf(state: CellState, run: RunNumber, module: number): string {
   const record = moduleAt(state, run, module);
   return record === undefined ? '' : inputsHashOfModule(state, record);

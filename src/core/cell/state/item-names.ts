@@ -1,4 +1,7 @@
-/** What people call the items of a `foreach`: `test[1]` is `test (linux, 3.10)`. */
+/**
+ * Display names for the items of a `foreach`. For example, `test[1]` is shown as `test (linux,
+ * 3.10)`.
+ */
 import { jsonText } from '../../lib/json-text.ts';
 import { moduleName, specOf } from './accessors.ts';
 import { shortened } from '../spec/file-names.ts';
@@ -14,9 +17,10 @@ import { fieldsOfItems, type ForeachSpec } from '../spec/foreach-spec.ts';
 import type { Json, ModuleSpec } from '../spec/types.ts';
 
 /**
- * A value, or the values in a map as a matrix has them.
- * @param written with numbers as they were written.
- * @param order of the fields of a map. @default as the map has them
+ * Returns the display name of an item's value. A map, as from a matrix, is shown as its
+ * comma-separated values.
+ * @param written The value, with numbers spelled as the user wrote them.
+ * @param order The order of a map's fields. Defaults to the map's own order.
  */
 export function valueName(
   written: Json,
@@ -38,10 +42,13 @@ function plainText(value: Json): string {
   return typeof value === 'string' ? value : jsonText(value);
 }
 
-/** A list that is made again has another expansion. */
+/** Memoises the names of the items of each expansion. */
 const namesOfItems = new WeakMap<Expansion, readonly string[]>();
 
-/** '' for a file of which nobody told the name, and for what is no item. */
+/**
+ * Returns the display name of an item. It is '' for a module that is not an item, and for a file
+ * whose name was not reported.
+ */
 export function itemName(module: ModuleRecord): string {
   if (module.item === -1) return '';
   const { itemNames, foreach } = specOf(module);
@@ -54,17 +61,19 @@ export function itemName(module: ModuleRecord): string {
   return names[module.item] ?? '';
 }
 
-/** As people see it: `encode`, `encode[3]`, or `test (linux, 3.10)`. */
+/** Returns the title shown to users: `encode`, `encode[3]` or `test (linux, 3.10)`. */
 export function moduleTitle(module: ModuleRecord): string {
   return titleOf(module, itemName(module));
 }
 
-/** Absent where it is the name. */
+/** Returns the `title` field of a view, which is omitted if it equals the module's name. */
 export function titleField(module: ModuleRecord): { readonly title?: string } {
   return itemName(module) === '' ? {} : { title: moduleTitle(module) };
 }
 
-/** The same of several. */
+/**
+ * Returns the `titles` field of a view, which is omitted if every title equals its module's name.
+ */
 export function titlesField(modules: readonly ModuleRecord[]): {
   readonly titles?: readonly string[];
 } {
@@ -79,7 +88,10 @@ function titleOf(module: ModuleRecord, name: string): string {
   return name === '' ? `${own}[${module.item}]` : `${own} (${name})`;
 }
 
-/** The same for what the log keeps, which no memory of this process may change. */
+/**
+ * Like `moduleTitle`, but for text that is stored in the state. It bypasses the memo, which could
+ * differ between replicas.
+ */
 export function titleInLog({ level }: { readonly level: number }, module: ModuleRecord): string {
   const { run, template, item } = module;
   const { foreach } = run.spec.modules[template]!;
@@ -95,7 +107,10 @@ function namesOf(run: RunRecord, foreach: ForeachSpec): readonly string[] {
   );
 }
 
-/** Who comes later under the same name gets its number, so that people can tell and name each. */
+/**
+ * Makes names unique by appending the item's index to repeated ones, so that users can refer to
+ * each item.
+ */
 export function distinct(names: readonly string[]): readonly string[] {
   const used = new Set<string>();
   return names.map((name, at) => {
@@ -106,7 +121,10 @@ export function distinct(names: readonly string[]): readonly string[] {
   });
 }
 
-/** For a run that ends. Of a list with much to say each name is cut; before level 3 it kept none. */
+/**
+ * Returns the item names that a finishing run keeps in its summary. If a list exceeds the budget,
+ * its names are shortened; below level 3 they are dropped.
+ */
 export function keptItemNames(
   run: RunRecord,
   level: number,

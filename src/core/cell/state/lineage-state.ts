@@ -1,57 +1,83 @@
 /** The state that records how a cell relates to other cells. `lineage.ts` reads and changes it. */
 import type { CellId, LogIndex, NodeId, RunNumber } from '../../lib/ids.ts';
 
-/** A name that this history had: its runs up to `last` were submitted under it. */
+/** A predecessor of this cell. The runs with numbers up to `last` were submitted under its id. */
 export interface FormerCell {
   readonly id: CellId;
   readonly last: LogIndex;
-  /** Up to here it was committed, as far as was known: who was in that cell has the same. */
+  /**
+   * The last index known to be committed in the predecessor. All its members have the same entries
+   * up to here.
+   */
   readonly agreed: LogIndex;
 }
 
-/** Where a run was submitted, and what its number was there. */
+/** The origin of a run: the cell that it was submitted to, and its number there. */
 export interface Home {
   readonly cell: CellId;
   readonly number: RunNumber;
 }
 
-/** Another history that has runs of this one, and may go on with them (`diverged-cells.ts`). */
+/**
+ * A diverged cell: another cell that has copies of this cell's runs and may still run them
+ * (`diverged-cells.ts`).
+ */
 export interface Rival {
   readonly cell: CellId;
-  /** Of a cell that is being taken in, the entry that announced it: it has the runs that came after. 0: it may have all. */
+  /**
+   * For a cell that is being imported, the index of its merge header; only runs with higher numbers
+   * came from it. 0 means that it may have any run.
+   */
   readonly after: LogIndex;
-  /** Time of the cell, ms. */
+  /** The log time at which this cell started tracking the diverged cell, in ms. */
   readonly since: number;
-  /** Nodes that could lead it and have not come over. */
+  /** The nodes that could lead the diverged cell and have not joined this one. */
   readonly absent: readonly NodeId[];
-  /** Whose absence is the word of a person, or of a command: what was said, by node. */
+  /** The nodes confirmed to be off, each with the user or command that confirmed it. */
   readonly vouched: ReadonlyMap<NodeId, string>;
-  /** It may execute what only one may: limits, and effectful modules. */
+  /**
+   * Whether the diverged cell may be running exclusive modules, which are effectful or hold limits.
+   */
   readonly exclusive: boolean;
-  /** Nothing of what both have is claimed here while it lives. */
+  /**
+   * Whether the shared runs are left to the diverged cell, so that none of their modules is claimed
+   * here.
+   */
   readonly yields: boolean;
-  /** It gives nothing away any more; what it gave may still be executed for a moment. */
+  /**
+   * Whether the diverged cell has closed. It grants no more claims, but its executions may run a
+   * little longer.
+   */
   readonly over: boolean;
 }
 
 export interface Kin {
-  /** How often somebody went on without those who had the vote. The higher one is senior. */
+  /**
+   * How many times the cell has continued without its former quorum. The cell with the higher
+   * generation is the merge target.
+   */
   generation: number;
-  /** Added to the index of an entry in the fences that it gives: they stay above those of all cells before and beside it. */
+  /**
+   * Added to the log index when computing fences, to keep them above those of all predecessors and
+   * merged cells.
+   */
   fenceShift: number;
   /**
-   * Added to the index of an entry in the sequences of its events: whoever has followed a run in another cell goes on here with
-   * the last sequence that it was told there.
+   * Added to the log index when computing event sequence numbers, so that a client that followed a
+   * run in another cell can resume here from its last sequence number.
    */
   eventShift: number;
-  /** The oldest first. */
+  /** The predecessors of this cell, oldest first. */
   readonly former: FormerCell[];
-  /** Of runs that came from other cells, or may be called otherwise there. The first is the id, the others lead here, too. */
+  /**
+   * The origins of runs that were imported, or that may have another id in another cell. The first
+   * origin determines the run's id, and the others are aliases.
+   */
   readonly homes: Map<RunNumber, readonly Home[]>;
-  /** Derived: the runs by all their homes (`keyOf`). */
+  /** Derived: run numbers by each of their origins (`keyOf`). */
   readonly byHome: Map<string, RunNumber>;
   readonly rivals: Map<CellId, Rival>;
-  /** The senior cell that takes this one in; nothing new is begun meanwhile. '' for none. */
+  /** The cell that this one is merging into, or ''. No new work starts during the merge. */
   movingTo: CellId | '';
 }
 

@@ -1,6 +1,7 @@
 /**
- * How a cell came about from others (PROTOCOL §7). A cell goes on under another name when its majority is gone, and takes in the
- * runs of cells that it meets. Whatever happens, a run keeps the id that it was given.
+ * Tracks a cell's lineage. A cell continues under a new id when it loses its quorum, and imports
+ * the runs of cells that merge into it. A run's id stays valid through all of this. See
+ * docs/internals/merges.md.
  */
 import type { CellId, Fence, LogIndex, NodeId, RunId, RunNumber } from '../../lib/ids.ts';
 import { fenceOf } from '../../lib/ids.ts';
@@ -12,20 +13,23 @@ import type { Home, Rival } from './lineage-state.ts';
 
 const FORMER_KEPT_MIN = 8;
 
-/** The fence of a claim that entry `index` grants. */
+/** Returns the fence of the claim at `position` in log entry `index`. */
 export function fenceAt({ kin }: CellState, index: LogIndex, position: number): Fence {
   return fenceOf(index + kin.fenceShift, position);
 }
 
-/** Entries that another cell may have beyond the last one that is known of it here. */
+/** The number of entries that another cell may have appended beyond the last one known here. */
 const EVENT_GAP = 2 ** 16;
 
-/** How far the sequences of events have come, in entries. */
+/** Returns the current position of the event sequence, in log entries. */
 export function eventPosition({ appliedIndex, kin }: CellState): number {
   return appliedIndex + kin.eventShift;
 }
 
-/** Events from here on come after all of this cell, and after those of one that stood at this position. */
+/**
+ * Advances the event sequence past all events of this cell, and past those of another cell that has
+ * reached `position`.
+ */
 export function passEvents(state: CellState, position: number): void {
   if (mutant(state.hooks, 'events-go-back')) return;
   const before = Math.max(eventPosition(state), position);
@@ -44,12 +48,15 @@ export function publicIdOf(state: CellState, number: RunNumber): RunId {
   return runIdOf(home.cell, home.number);
 }
 
-/** All that lead to a run, its id first. */
+/** Returns all origins of a run, starting with the one that determines its id. */
 export function homesOf(state: CellState, number: RunNumber): readonly Home[] {
   return state.kin.homes.get(number) ?? [homeOf(state, number)];
 }
 
-/** What led to another run leads to this one from now on; none forgets them. */
+/**
+ * Sets the origins of a run, and removes them from any other run that had them. An empty list
+ * deletes the entry.
+ */
 export function setHomes({ kin }: CellState, number: RunNumber, homes: readonly Home[]): void {
   for (const home of kin.homes.get(number) ?? []) kin.byHome.delete(keyOf(home));
   if (homes.length === 0) kin.homes.delete(number);
@@ -74,21 +81,22 @@ function keyOf({ cell, number }: Home): string {
   return `${number} ${cell}`;
 }
 
-/** The number that a run of this home has here; there may be no such run. */
+/** Returns the local run number for an origin, or undefined. The run itself may not exist. */
 export function numberOf(state: CellState, home: Home): RunNumber | undefined {
   const { kin, cellId } = state;
   const own = kin.byHome.get(keyOf(home));
   if (own !== undefined) return own;
   const { cell, number } = home;
   if (kin.homes.has(number) || homeOf(state, number).cell !== cell) return undefined;
-  // Behind what was agreed the same entry may have been another one there.
+  // After the last committed entry, the predecessor may have had a different entry at the same
+  // index.
   const agreed = kin.former.find(({ id }) => id === cell)?.agreed ?? 0;
   return cell === cellId || number <= agreed ? number : undefined;
 }
 
 /**
- * A successor calls by its own name what its old cell may not have committed: there the entry may be another run. Whoever was
- * told the old id finds it all the same.
+ * Gives new ids to the runs whose submit the predecessor may not have committed, since it could use
+ * those ids for other runs. The old ids remain valid as aliases.
  */
 export function renameUncertain(state: CellState, successor: CellId, agreed: LogIndex): void {
   const numbers = new Set(state.runs.keys());
@@ -98,13 +106,16 @@ export function renameUncertain(state: CellState, successor: CellId, agreed: Log
       setHomes(state, number, [{ cell: successor, number }, homeOf(state, number)]);
 }
 
-/** The run is forgotten, or its request key: without either nobody asks where it came from. */
+/** Deletes the origins of a run once both the run and its request key have been removed. */
 export function forgetHome(state: CellState, number: RunNumber, key: string): void {
   if (!state.runs.has(number) && state.requests.get(key)?.run !== number)
     setHomes(state, number, []);
 }
 
-/** Names under which nothing is left go, but for the newest, by which others know this cell. */
+/**
+ * Drops the predecessors that no run or request key refers to. The newest ones are kept, because
+ * other nodes recognise this cell by them.
+ */
 export function forgetNames({ kin, runs, requests }: CellState): void {
   let oldest = Infinity;
   for (const number of runs.keys()) if (!kin.homes.has(number)) oldest = Math.min(oldest, number);
@@ -113,7 +124,7 @@ export function forgetNames({ kin, runs, requests }: CellState): void {
   while (kin.former.length > FORMER_KEPT_MIN && kin.former[0]!.last < oldest) kin.former.shift();
 }
 
-/** All cells whose runs may be here. */
+/** Returns the ids of all cells that runs in this cell may originate from. */
 export function namesOf({ cellId, kin }: CellState): ReadonlySet<CellId> {
   const names = new Set<CellId>(cellId === '' ? [] : [cellId]);
   for (const { id } of kin.former) names.add(id);
@@ -121,9 +132,12 @@ export function namesOf({ cellId, kin }: CellState): ReadonlySet<CellId> {
   return names;
 }
 
-// ── Plain form ───────────────────────────────────────────────────────────────────────────────────────────────────
+// ── Encoded form ──────────────────────────────────────────────────────────────────────────────
 
-/** Nothing for a cell that always was on its own, which is as older versions keep it. */
+/**
+ * Encodes the lineage. It is empty for a cell that never split or merged, which is the format of
+ * older versions.
+ */
 export function kinPlain({ kin }: CellState): Plain[] {
   const { generation, fenceShift, eventShift, former, homes, rivals, movingTo } = kin;
   const isPlain =

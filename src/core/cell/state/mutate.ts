@@ -1,6 +1,6 @@
 /**
- * Every change of a run, a module or a session. `edit…` is the door: it hands out the writable view of a record and
- * marks the run as changed, so that the next snapshot encodes it anew.
+ * Mutates runs, modules and sessions. The `edit…` functions return the writable view of a record
+ * and mark its run as changed, so that the next snapshot encodes it again.
  */
 import { assert } from '../../lib/assert.ts';
 import type { Fence, SessionId } from '../../lib/ids.ts';
@@ -43,7 +43,10 @@ export function editSession(_state: CellState, session: SessionRecord): Writable
   return session;
 }
 
-/** Cut to `max` characters; half a surrogate pair would not survive the wire. */
+/**
+ * Truncates text to `max` characters, and replaces unpaired surrogates, which would not survive
+ * encoding.
+ */
 export function clip(text: string, max: number): string {
   const cut = text.length > max ? text.slice(0, max) : text;
   return cut.isWellFormed() ? cut : cut.toWellFormed();
@@ -68,7 +71,7 @@ export function setPhase(
   writable.note = clip(note, NOTE_LENGTH_MAX);
 }
 
-/** An execution is over, and its module is not, or not by it: it is remembered when that was. */
+/** Adds an ended execution to its module's history of execution times. */
 export function keepPast(
   state: CellState,
   module: ModuleRecord,
@@ -80,7 +83,7 @@ export function keepPast(
     editModule(state, module).past = pastWith(state, module, fence, end, outcome);
 }
 
-/** Takes the room of a claim, or gives it back. */
+/** Reserves (`by` is 1) or releases (`by` is -1) the CPU and memory of a claim. */
 function reserve(
   state: CellState,
   { run, requirement }: ModuleRecord,
@@ -93,14 +96,17 @@ function reserve(
   editRun(state, run).milliCpuUsed += by * requirement.milliCpu;
 }
 
-/** Counts a claim where it is looked for by others. */
+/** Registers a claim with its session, and takes its resources and permits. */
 function hold(state: CellState, module: ModuleRecord, session: SessionRecord, fence: Fence): void {
   reserve(state, module, session, 1);
   session.claims.set(fence, module);
   takeSeats(state, module, session.id, fence);
 }
 
-/** The execution of a live claim is over: it gives back what it holds, and stays. */
+/**
+ * Releases the resources and permits of a finished execution. Its claim stays live until its files
+ * are replicated.
+ */
 export function freeClaim(
   state: CellState,
   module: ModuleRecord,
@@ -134,7 +140,9 @@ function letGo(
   reserve(state, module, session, -1);
 }
 
-/** It goes on, so it has not ended. */
+/**
+ * Removes an execution from the history of ended ones, because it turned out to be still running.
+ */
 function takeBackEnd(module: Writable<ModuleRecord>, fence: Fence): void {
   const ended = module.past.find((execution) => execution.fence === fence);
   if (ended === undefined) return;
@@ -142,7 +150,10 @@ function takeBackEnd(module: Writable<ModuleRecord>, fence: Fence): void {
   module.past = module.past.filter((execution) => execution !== ended);
 }
 
-/** ready → claimed, under a fence that was never used before or, for a returning session, under its own last fence. */
+/**
+ * Moves a ready module to `claimed`. The fence is new, or the module's last fence if its node has
+ * reconnected.
+ */
 export function setClaim(
   state: CellState,
   module: ModuleRecord,
@@ -164,7 +175,7 @@ export function setClaim(
   hold(state, module, session, fence);
 }
 
-/** A second live claim. */
+/** Adds a hedge as the second live claim of a module. */
 export function setHedge(
   state: CellState,
   module: ModuleRecord,
@@ -186,7 +197,7 @@ export function setHedge(
   hold(state, module, session, hedge.fence);
 }
 
-/** The same execution, in another session of its node. */
+/** Moves a live claim to a new session of the same node. */
 export function moveClaim(
   state: CellState,
   module: ModuleRecord,
@@ -205,16 +216,20 @@ export function moveClaim(
   if (isFree) freeClaim(state, module, session, fence);
 }
 
-/** A claim that ended and whose execution may still deliver; the newest are kept. */
+/**
+ * Remembers an ended claim whose execution may still deliver a result. Only the newest ones are
+ * kept.
+ */
 export function keepEarlier(state: CellState, module: ModuleRecord, claim: EarlierClaim): void {
   editModule(state, module).earlier = [...module.earlier.slice(1 - EARLIER_CLAIMS_MAX), claim];
 }
 
 /**
- * Ends the live claim of this fence, if there is one, and gives its reservation back. Of two executions the other one is the
- * claim of the module from then on; else the phase is the caller's to change.
- * @param over its execution has ended, as far as its node says, or never began; false = it is told to stop.
- * @returns its session or 0.
+ * Ends the live claim with this fence, if any, and releases its resources. If the module is hedged,
+ * the other execution becomes its claim. Otherwise the caller must change the phase.
+ * @param over True if the execution has ended or never started; false if it still has to be
+ * stopped.
+ * @returns The claim's session, or 0.
  */
 export function dropClaim(
   state: CellState,
@@ -257,7 +272,10 @@ export function setOutcome(
   editModule(state, module).outcome = outcome;
 }
 
-/** An execution ended and does not count: what is left of its output is remembered, in its place if it was believed to be lost. */
+/**
+ * Keeps the log of an execution whose result does not count. It replaces the entry of the same
+ * execution if that was presumed lost.
+ */
 export function keepExecution(
   state: CellState,
   module: ModuleRecord,
@@ -279,7 +297,9 @@ export function keepExecution(
   );
 }
 
-/** It was not lost after all. */
+/**
+ * Removes an execution from the list of failed and lost ones, because it was not lost after all.
+ */
 export function forgetExecution(state: CellState, module: ModuleRecord, fence: Fence): void {
   setExecutions(
     state,

@@ -1,10 +1,10 @@
-/** Whether a node can take a module: what it is, and what it has free. */
+/** Checks whether a node can take a module, based on its capabilities and free resources. */
 import { fits, totalMilliCpu, type Requirement } from '../spec/matching.ts';
 import type { CellState, SessionRecord } from './state.ts';
 
 const FITS_MEMO_MAX = 1_000;
 
-/** Whether this node could execute such a module if it were idle. */
+/** Whether a session's node could meet a requirement if it were idle. */
 export function sessionFits(session: SessionRecord, requirement: Requirement): boolean {
   const known = session.fitsMemo.get(requirement.key);
   if (known !== undefined) return known;
@@ -14,7 +14,7 @@ export function sessionFits(session: SessionRecord, requirement: Requirement): b
   return answer;
 }
 
-/** Why this node cannot take such a module now, or ''. */
+/** Returns why a session's node cannot take a module with this requirement now, or ''. */
 export function nodeProblem(
   state: CellState,
   requirement: Requirement,

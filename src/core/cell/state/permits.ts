@@ -1,7 +1,8 @@
 /**
- * Seats of limits: a claim holds one of each key that its module names, until its execution is known to be over. Whoever
- * was only told to stop (its run was cancelled, its time is up, an earlier execution delivered) may still use what the
- * limit protects, so its seats stay taken until its node says that it stopped, or the node's session ends.
+ * Permits for limits. A claim holds one permit for each limit of its module until its execution is
+ * known to have ended. An execution that is being stopped (after a cancel, a timeout or a late
+ * result) may still use the protected resource. It therefore keeps its permits until its node
+ * reports that it has stopped, or the node's session ends.
  */
 import { assert } from '../../lib/assert.ts';
 import { specOf } from './accessors.ts';
@@ -15,10 +16,13 @@ import { ABROAD_KEY, hasRivals } from './remote-executions.ts';
 import type { CellState, EndingClaim, ModuleRecord, Seat } from './state.ts';
 import type { CellEvent, Limit, RunningClaim } from '../spec/types.ts';
 
-/** Of effectful modules that another cell may execute: there is no other number of them than none and all. */
+/**
+ * The pseudo-limit on effectful modules that a diverged cell may be running. It admits either none
+ * of them or all.
+ */
 const abroad: Limit = { key: ABROAD_KEY, max: Number.MAX_SAFE_INTEGER };
 
-/** All that keep it from being claimed: those that it names, and the `max-parallel` of its `foreach`. */
+/** Returns all limits that apply to a module, including the `max-parallel` of its `foreach`. */
 export function limitsOf(module: ModuleRecord): readonly Limit[] {
   const named = modulePolicy(specOf(module)).limits;
   const own = parallelLimits(module);
@@ -26,25 +30,31 @@ export function limitsOf(module: ModuleRecord): readonly Limit[] {
   return module.run.shared && specOf(module).effectful ? [...limits, abroad] : limits;
 }
 
-/** Who holds a key now: live claims, and those that were told to stop and have not been heard to have stopped. */
+/**
+ * Returns the holders of a limit: live claims, and ended claims whose execution has not been
+ * confirmed as stopped.
+ */
 export function holdersOf(state: CellState, key: string): readonly Seat[] {
   return [...(state.seats.get(key)?.values() ?? [])];
 }
 
-/** @param pending claims that the state does not know of yet, for the planner. */
+/**
+ * Whether a limit admits no further claim.
+ * @param pending The number of claims that the planner has proposed but that are not applied yet.
+ */
 export function limitIsFull(state: CellState, limit: Limit, pending = 0): boolean {
   const { key } = limit;
   if ((key === ABROAD_KEY || !isOwnKey(key)) && hasRivals(state)) return true;
   return !hasFreeSeat(state, limit, pending);
 }
 
-/** As far as this cell knows who holds it. */
+/** Whether a limit has a free permit in this cell, ignoring diverged cells. */
 export function hasFreeSeat(state: CellState, { key, max }: Limit, pending = 0): boolean {
   const taken = (state.seats.get(key)?.size ?? 0) + pending;
   return taken < max || mutant(state.hooks, 'limit-ignored') === true;
 }
 
-/** The first limit of a module that has no room for it, or undefined. */
+/** Returns the first limit of a module that is full, or undefined. */
 export function fullLimit(state: CellState, module: ModuleRecord): Limit | undefined {
   const limits = limitsOf(module);
   return limits.length === 0 ? undefined : limits.find((limit) => limitIsFull(state, limit));
@@ -73,7 +83,11 @@ export function takeSeats(
     addSeat(state, key, { run: module.run.number, module: module.index, fence, session });
 }
 
-/** @param over the execution has ended or never began; else it was only told to stop, and the seats stay taken. */
+/**
+ * Releases the permits of a claim.
+ * @param over True if the execution has ended or never started. Otherwise it is still stopping and
+ * keeps its permits.
+ */
 export function leaveSeats(
   state: CellState,
   module: ModuleRecord,
@@ -89,7 +103,10 @@ export function leaveSeats(
   for (const key of keys) addSeat(state, key, seat);
 }
 
-/** What an execution holds that was told to stop. Nothing outside the run is harmed when its items overlap for a moment. */
+/**
+ * Returns the keys that a stopping execution keeps. `max-parallel` is not among them, because a
+ * brief overlap of items harms nothing outside the run.
+ */
 function keptKeys({ hooks }: CellState, module: ModuleRecord): string[] {
   const { group } = module.run;
   const named = mutant(hooks, 'limit-released-early') ? [] : modulePolicy(specOf(module)).limits;
@@ -99,7 +116,7 @@ function keptKeys({ hooks }: CellState, module: ModuleRecord): string[] {
   ];
 }
 
-/** The claim that was told to stop under this fence, if it is the one that is meant. */
+/** Returns the stopping claim that matches this run, module and fence, or undefined. */
 export function endingClaim(
   state: CellState,
   { run, module, fence }: RunningClaim,
@@ -110,7 +127,9 @@ export function endingClaim(
     : undefined;
 }
 
-/** Its node said that it stopped. */
+/**
+ * Releases the permits of a stopping claim, once its node has reported that the execution ended.
+ */
 export function endingIsOver(state: CellState, claim: RunningClaim, events: CellEvent[]): void {
   const ending = endingClaim(state, claim);
   if (ending === undefined) return;
@@ -121,7 +140,10 @@ export function endingIsOver(state: CellState, claim: RunningClaim, events: Cell
   }
 }
 
-/** Its node came back in a new session and still executes it. */
+/**
+ * Moves a stopping claim to the new session of its node, which has reconnected and is still running
+ * it.
+ */
 export function moveEnding(
   state: CellState,
   claim: RunningClaim,
@@ -137,9 +159,11 @@ export function moveEnding(
       .set(ending.fence, { run: ending.run, module: ending.module, fence: ending.fence, session });
 }
 
-/** Nothing is executed for a session that has ended. */
+/**
+ * Releases the permits of all stopping claims of a closed session, since its executions have ended.
+ */
 export function endingsAreOver(state: CellState, session: SessionId, events: CellEvent[]): void {
-  // By fence, not in the order of the map, which differs after a restore.
+  // Sort by fence, because the order of the map differs after a snapshot is restored.
   const own = [...state.ending.values()].filter((ending) => ending.session === session);
   for (const ending of own.sort((a, b) => a.fence - b.fence)) endingIsOver(state, ending, events);
 }

@@ -1,4 +1,4 @@
-/** More memory for a module that had too little (`retry: { memory: x2 }`). */
+/** Raises the memory request of a module that ran out of memory (`retry: { memory: x2 }`). */
 import { specOf } from './accessors.ts';
 import { fits, requirementOf } from '../spec/matching.ts';
 import {
@@ -10,8 +10,8 @@ import {
 } from './state.ts';
 
 /**
- * What its next attempt is to ask for, after the system has killed it for want of memory: no more than the largest node has
- * that could execute it otherwise. @returns bytes; 0 = as much as before.
+ * Returns the bytes to request for the attempt after an out-of-memory kill, or 0 for no change. The
+ * request is capped at the memory of the largest suitable node.
  */
 export function memoryForNext(state: CellState, module: ModuleRecord): number {
   const { memoryFactor } = specOf(module).retry;
@@ -21,7 +21,9 @@ export function memoryForNext(state: CellState, module: ModuleRecord): number {
   return wanted > memory ? wanted : 0;
 }
 
-/** Of the nodes that get work and could execute it but for its memory. */
+/**
+ * Returns the largest memory among the undrained nodes that meet the module's other requirements.
+ */
 function mostMemory(state: CellState, { requirement }: ModuleRecord): number {
   const without = { ...requirement, memory: 0 };
   let most = 0;
@@ -31,7 +33,11 @@ function mostMemory(state: CellState, { requirement }: ModuleRecord): number {
   return most;
 }
 
-/** Only while it has no claim, which has reserved what it asked for before. @param memory 0 = what its specification says */
+/**
+ * Sets a module's memory request. Call it only while the module has no claim, because a claim has
+ * reserved the old amount.
+ * @param memory Bytes, or 0 for the amount in the spec.
+ */
 export function raiseMemory(module: ModuleRecord, memory: number): void {
   const { requires, action } = specOf(module);
   const run = module.run as Writable<RunRecord>;
@@ -46,8 +52,10 @@ export function raiseMemory(module: ModuleRecord, memory: number): void {
 }
 
 /**
- * The node that had so much is gone or drained: it asks for what there is, and does not wait for that node. Where no node has
- * what its specification says, it waits as any other module. @returns whether it asks for less now
+ * Lowers a raised memory request to what the remaining nodes have, so that the module does not wait
+ * for a node that left or was drained. If no node has even the amount in the spec, the module waits
+ * like any other.
+ * @returns Whether the request was lowered.
  */
 export function lowerMemory(state: CellState, module: ModuleRecord): boolean {
   if (module.memoryRaised === 0) return false;
@@ -58,7 +66,10 @@ export function lowerMemory(state: CellState, module: ModuleRecord): boolean {
   return true;
 }
 
-/** After nodes came, went or were drained. */
+/**
+ * Applies `lowerMemory` to all unclaimed modules. Call it after nodes have joined, left or been
+ * drained.
+ */
 export function lowerAllMemory(state: CellState): void {
   for (const run of state.runs.values()) {
     if (run.raised === 0 || isRunFinal(run.phase)) continue;

@@ -1,20 +1,26 @@
-/** What another cell may execute, which has the same runs (`diverged-cells.ts`): it keeps some of it from being claimed here. */
+/** Blocks claims that could conflict with executions in a diverged cell (`diverged-cells.ts`). */
 import { mutant } from '../../lib/mutants.ts';
 import { specOf } from './accessors.ts';
 import { isExclusive } from '../spec/policy.ts';
 import type { CellState, ModuleRecord, RunRecord } from './state.ts';
 
-/** The key that each effectful module of a shared run holds, besides those that it names. No specification can name it. */
+/**
+ * The permit key that every effectful module of a shared run holds in addition to its own. A spec
+ * cannot use this key.
+ */
 export const ABROAD_KEY = '\0abroad';
 
-/** May somebody else still execute what only one may? What is being taken in waits by itself (`yieldProblem`). */
+/**
+ * Whether a diverged cell may still be running exclusive modules. Runs that are being imported are
+ * blocked separately, by `yieldProblem`.
+ */
 export function hasRivals({ kin, hooks }: CellState): boolean {
   if (kin.rivals.size === 0 || mutant(hooks, 'rivals-ignored')) return false;
   for (const { exclusive } of kin.rivals.values()) if (exclusive) return true;
   return false;
 }
 
-/** Why nothing of a run is claimed here for now, or ''. */
+/** Returns why a run is left to a diverged cell for now, or ''. */
 export function yieldProblem(state: CellState, run: RunRecord): string {
   if (!run.shared) return '';
   for (const { yields, cell, after } of state.kin.rivals.values())
@@ -23,12 +29,18 @@ export function yieldProblem(state: CellState, run: RunRecord): string {
   return '';
 }
 
-/** Whether another cell may have a run under way of the group in which this one would begin. */
+/**
+ * Whether a run may not start because a diverged cell could be running another run of its
+ * concurrency group.
+ */
 export function waitsWithGroup(state: CellState, { group, startedAt }: RunRecord): boolean {
   return group !== null && startedAt === 0 && hasRivals(state);
 }
 
-/** Whether a claim from before, which was not begun here, may have been given to another node since. */
+/**
+ * Whether a diverged cell may have reassigned a module to another node, so that a claim made before
+ * the split must not start here.
+ */
 export function isLeftToOthers(state: CellState, module: ModuleRecord): boolean {
   const { run } = module;
   if (!run.shared) return false;

@@ -1,10 +1,11 @@
 /**
- * Which Submits were seen: request keys (PROTOCOL §6) and the parts of Submits that are not whole yet. A key that fell
- * out of the table must not make a second run, so keys older than the table goes back are refused as KEY_EXPIRED.
+ * Deduplicates submits by request key, and assembles submits that arrive in parts. A key that was
+ * evicted from the table must not create a second run, so keys older than the table's horizon are
+ * refused with KEY_EXPIRED. See docs/internals/claims.md.
  *
- * How far it goes back is told in the time of the keys, which is their makers', and the time of the log has no part in it:
- * one leader whose clock was a month ahead would leave the cell refusing every client for that month, and one whose clock
- * was a month behind would have requests forgotten that are seconds old.
+ * The horizon is measured by the timestamps in the keys, not by log time. Otherwise a leader whose
+ * clock was a month ahead would make the cell refuse every client for a month, and one whose clock
+ * was a month behind would make it forget requests that are seconds old.
  */
 import { uuidV7Time } from '../../lib/uuid-v7.ts';
 import type { RunNumber } from '../../lib/ids.ts';
@@ -29,7 +30,10 @@ import { runIdOf } from '../spec/run-id.ts';
 import { isRunFinal, type CellState, type RequestEntry, type RunRecord } from './state.ts';
 import type { Command, Reply } from '../spec/types.ts';
 
-/** The stored answer for this key, a refusal, or undefined when the key is new. */
+/**
+ * Returns the stored reply for a known key, an error for an invalid or expired key, or undefined
+ * for a new key.
+ */
 export function answerForKey(state: CellState, key: string): Reply | undefined {
   if (key === '' || key.length > REQUEST_KEY_LENGTH_MAX || !key.isWellFormed()) {
     return refuse('REQUEST_INVALID', `a request key has 1 to ${REQUEST_KEY_LENGTH_MAX} characters`);
@@ -57,17 +61,17 @@ export function rememberKey(state: CellState, key: string, run: RunNumber): void
   forgetKeys(state);
 }
 
-/** What a request has led to in another cell. */
+/** A request key of another cell, with the origin of the run that it created. */
 export interface ForeignRequest extends Home {
   readonly key: string;
   readonly at: number;
-  /** Whether that cell still has the run. */
+  /** Whether the other cell still has the run. */
   readonly isKept: boolean;
 }
 
 /**
- * The runs that another cell made for these keys. A key that is known here keeps its run, and a run that has yet to come
- * brings its own.
+ * Imports the request keys of another cell. A key that is already known keeps its run. The key of a
+ * run that is still to be imported is added together with that run.
  */
 export function rememberForeignKeys(
   state: CellState,
@@ -86,7 +90,7 @@ export function rememberForeignKeys(
   forgetKeys(state);
 }
 
-/** A run that came from elsewhere is what its key leads to from now on. */
+/** Points an imported run's request key at that run. */
 export function rememberRunOf(
   state: CellState,
   { requestKey: key, number, submittedAt }: RunRecord,
@@ -115,15 +119,16 @@ export function requestEntry(
   return { run, ...(home === undefined ? {} : { home }), runId, at, time: timeOfKey(key, at) };
 }
 
-/** The run that this key has led to, if it is still known. */
+/** Returns the run that a request key points to, if it is still retained. */
 export function answeredRun(state: CellState, key: string): RunRecord | undefined {
   return state.runs.get(state.requests.get(key)?.run ?? 0);
 }
 
 /**
- * Over the limit, forgets the key with the oldest time, and the horizon moves behind it: whatever was forgotten is refused
- * from then on, however wrong any clock was when the request came. A key from a clock that is ahead thus stays, instead
- * of shutting out everybody else. The key of a live run stays: its owner may still be asking.
+ * Evicts the keys with the oldest timestamps while the table is over its limit, and moves the
+ * horizon past them. An evicted key is then always refused, however wrong any clock was. A key from
+ * a clock that is ahead stays in the table instead of locking out other clients. The key of a live
+ * run is never evicted, because its client may still retry.
  */
 export function forgetKeys(state: CellState): void {
   const { requests } = state;
@@ -158,14 +163,20 @@ function oldestKeys({ requests, runs }: CellState, count: number): string[] {
   return oldest === undefined ? [] : [oldest];
 }
 
-/** What a key is forgotten by: the time in it, or when it was accepted if it has none. */
+/**
+ * Returns the time by which a key is evicted: its embedded timestamp, or the time of acceptance if
+ * it has none.
+ */
 export function timeOfKey(key: string, acceptedAt: number): number {
   return uuidV7Time(key) ?? acceptedAt;
 }
 
 type SubmitPart = Extract<Command, { type: 'submitPart' }>;
 
-/** The parts that this one makes whole, without keeping it; undefined when some are missing, or more will come. */
+/**
+ * Returns all parts of a submit if this part completes it, and otherwise undefined. It does not
+ * change the state.
+ */
 export function lastPartOf(
   state: CellState,
   { requestKey, part, parts, bytes }: SubmitPart,
@@ -177,7 +188,10 @@ export function lastPartOf(
   return allOf(unfinished.received.with(part, bytes));
 }
 
-/** Keeps one part. @returns `whole` when this was the last (see `lastPartOf`), else the answer to the part. */
+/**
+ * Stores one part.
+ * @returns `whole` if this was the last part (see `lastPartOf`), and otherwise the reply to it.
+ */
 export function addPart(
   state: CellState,
   command: SubmitPart,
@@ -203,7 +217,7 @@ export function addPart(
   }
   if (state.unfinished.get(key)?.parts !== parts) dropUnfinished(state, key);
   if (!state.unfinished.has(key)) {
-    // A leader appends one large chunk at a time, so an earlier one was abandoned.
+    // A leader appends one large chunk at a time, so any earlier one was abandoned.
     if (isLarge(command))
       for (const [other, unfinished] of state.unfinished)
         if (isLarge(unfinished)) dropUnfinished(state, other);
@@ -219,7 +233,10 @@ export function addPart(
   return keepPart(state, command);
 }
 
-/** A merge chunk with more parts than any submit. It has a budget of its own, so that it does not keep submits out. */
+/**
+ * Whether this is a merge chunk with more parts than a submit may have. It has a separate budget,
+ * so that it does not block submits.
+ */
 function isLarge({ parts }: { readonly parts: number }): boolean {
   return parts > PARTS_PER_SUBMIT_MAX;
 }
@@ -273,7 +290,10 @@ export function dropUnfinished(state: CellState, key: string): void {
   state.unfinished.delete(key);
 }
 
-/** A client that died half-way leaves parts behind; at most UNFINISHED_SUBMITS_MAX are looked at. */
+/**
+ * Drops the parts left behind by clients that died during a submit. It scans at most
+ * `UNFINISHED_SUBMITS_MAX` entries.
+ */
 function dropAbandoned(state: CellState): void {
   for (const [key, { at }] of state.unfinished) {
     if (at < state.now - UNFINISHED_AGE_MAX_MS) dropUnfinished(state, key);

@@ -1,4 +1,4 @@
-/** Making a run record from a spec: at Submit and when a snapshot is restored. */
+/** Builds the record of a run from its spec, on submission and when a snapshot is restored. */
 import type { LogIndex, NodeId, RunNumber } from '../../lib/ids.ts';
 import { drained, type Slice } from '../../lib/slice.ts';
 import { newFlow } from './conditions.ts';
@@ -17,10 +17,10 @@ import {
 import type { EarlierExecution, ModuleSpec, RunSpec } from '../spec/types.ts';
 import { newWavesInSlices } from './waves.ts';
 
-/** Steps (`Slice`) for the record of a module. */
+/** The `Slice` steps charged for building the record of one module. */
 const MODULE_STEPS = 60;
 
-/** All modules waiting or ready, nothing claimed. */
+/** Returns the record of a new run, in which every module is waiting or ready. */
 export function newRun(
   home: Home,
   number: RunNumber,
@@ -39,12 +39,12 @@ export function newRun(
 }
 
 export interface NewRun {
-  /** Where it was submitted. */
+  /** The cell that the run was submitted to, and its number there. */
   readonly home: Home;
   readonly number: RunNumber;
   readonly spec: RunSpec;
   readonly requestKey: string;
-  /** When it is accepted. */
+  /** The log time at which the run is accepted. */
   readonly at: number;
   readonly revision: LogIndex;
 }
@@ -106,17 +106,23 @@ export function* newRunInSlices(
   return run;
 }
 
-/** One with `foreach` waits until it is looked at what its list is, also without needs; one with `if` until it is judged. */
+/**
+ * Returns a module's initial phase. One with `foreach` or `if` waits even without dependencies,
+ * until its list or condition has been examined.
+ */
 function firstPhase(module: ModuleSpec): 'ready' | 'waiting' {
   return module.needs.length === 0 && !isLookedAt(module) ? 'ready' : 'waiting';
 }
 
-/** What it waits for being there does not make it ready. */
+/** Whether a module has a list or a condition that must be examined before it can become ready. */
 export function isLookedAt({ foreach, condition }: ModuleSpec): boolean {
   return foreach !== undefined || condition !== undefined;
 }
 
-/** Equal requirements become one object, so that a run of 100,000 modules carries a handful. */
+/**
+ * Returns the interned requirement of a module, so that a run of 100,000 modules holds only a few
+ * such objects.
+ */
 export function shared(
   known: Map<string, Requirement>,
   module: Pick<ModuleSpec, 'requires' | 'action'>,
@@ -133,7 +139,11 @@ const noExecutions: readonly EarlierExecution[] = [];
 const noPast: readonly PastExecution[] = [];
 const noHolders: readonly NodeId[] = [];
 
-/** @param item of a `foreach`: it is ready, since what it needs is what the module with `foreach` needed. */
+/**
+ * Returns the record of a new module.
+ * @param item Set for an item of a `foreach`. It starts out ready, because the dependencies of its
+ * `foreach` module have ended.
+ */
 export function newModule(
   run: RunRecord,
   index: number,

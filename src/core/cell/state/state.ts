@@ -1,7 +1,8 @@
 /**
- * What a cell knows. Everything here is a function of the log; fields marked *derived* are rebuilt from the others when
- * a snapshot is restored. Records are read-only to everybody but `mutate.ts`, which makes every change of a run, a module
- * or a session, so that the next snapshot knows which runs have changed.
+ * The state of a cell. Everything here is a function of the log. Fields marked *derived* are
+ * rebuilt from the others when a snapshot is restored. Records are read-only; runs, modules and
+ * sessions are changed through `mutate.ts`, which marks the runs that the next snapshot must encode
+ * again.
  */
 import { assert } from '../../lib/assert.ts';
 import type {
@@ -38,22 +39,25 @@ import type {
 import type { Table } from '../tables/table.ts';
 import type { Reply } from '../spec/reply.ts';
 
-/** What the reducer needs from the layer of codecs: pure functions, the same on every node. */
+/** The codecs that the reducer depends on. They must be pure and behave the same on every node. */
 export interface CellHooks {
-  /** Decodes a Submit whose parts have all come, in slices. Must not throw; undefined when the bytes are no RunSpec. */
+  /**
+   * Decodes a reassembled submit, in slices. It must not throw, and returns undefined if the bytes
+   * are not a `RunSpec`.
+   */
   readonly decodeSubmit: (
     bytes: Uint8Array,
     slice: Slice,
   ) => Generator<undefined, RunSpec | undefined>;
-  /** Decodes a parcel of another cell whose parts have all come; undefined when the bytes are none. */
+  /** Decodes a merge chunk from its parts. It returns undefined if the bytes are invalid. */
   readonly decodeParcel: (parts: readonly Uint8Array[]) => Plain | undefined;
-  /** Makes the bytes that `decodeSubmit` takes, the same ones for equal specifications. */
+  /** Encodes a spec for `decodeSubmit`. Equal specs must give equal bytes. */
   readonly encodeSubmit: (spec: RunSpec) => Uint8Array;
-  /** Rules that a test has switched off (`mutants.ts`). */
+  /** The rules that a test has disabled (`mutants.ts`). */
   readonly mutants?: Mutants<CellMutant>;
 }
 
-/** Hooks for a cell to which nothing is submitted in parts. */
+/** Hooks for a cell that never receives multi-part submits. */
 export const withoutParts: CellHooks = {
   // oxlint-disable-next-line require-yield
   *decodeSubmit() {
@@ -63,20 +67,23 @@ export const withoutParts: CellHooks = {
   encodeSubmit: () => new Uint8Array(0),
 };
 
-/** A claim of a module from before its last one. Its execution may still deliver a result. */
+/** A superseded claim of a module, whose execution may still deliver a result. */
 export interface EarlierClaim {
   readonly fence: Fence;
   readonly nodeId: NodeId;
 }
 
-/** What an execution saved on its way, for the next one to go on from. */
+/** The saved progress of an execution, from which the next execution can resume. */
 export interface Checkpoint {
   readonly files: FilesRef;
-  /** Hash of the inputs of that execution: with any others the checkpoint is worth nothing. */
+  /**
+   * The inputs hash of the execution that saved the checkpoint. The checkpoint is invalid for other
+   * inputs.
+   */
   readonly inputsHash: string;
 }
 
-/** The second live claim of a module, held by another node than the first. */
+/** The second live claim of a module, on a different node than the first. */
 export interface HedgeClaim {
   readonly fence: Fence;
   readonly session: SessionId;
@@ -84,161 +91,203 @@ export interface HedgeClaim {
   readonly startedAt: number;
 }
 
-/** How an execution ended. `returned`: its node handed it back. `stopped`: it was told to stop, since another one won. */
+/**
+ * How an execution ended. `returned` means that its node requeued it. `stopped` means that it was
+ * cancelled or superseded.
+ */
 export type ExecutionEnd = 'succeeded' | 'failed' | 'lost' | 'returned' | 'stopped';
 
-/** When an execution was under way that is over, while its module was not. */
+/** The times of an execution that ended before its module did. */
 export interface PastExecution extends MemoryTaken {
   readonly fence: Fence;
   readonly attempt: number;
   readonly nodeId: NodeId | '';
   readonly end: ExecutionEnd;
-  /** Code of its error, '' for none. */
+  /** The error code, or ''. */
   readonly code: string;
-  /** Wall ms since when it could be claimed. */
+  /** When the module became claimable, in wall-clock ms. */
   readonly readyAt: number;
-  /** Wall ms. */
+  /** When the claim was granted, in wall-clock ms. */
   readonly claimedAt: number;
-  /** Wall ms when the cell learned of its end. */
+  /** When the end was recorded, in wall-clock ms. */
   readonly endedAt: number;
-  /** By the clock of its node; 0 when it did not say. */
+  /** The duration measured by the node, or 0 if it reported none. */
   readonly durationMs: number;
   readonly beginning: Beginning | undefined;
 }
 
-/** Why and since when nothing new is claimed, of one run or of the whole queue. */
+/** A pause of one run or of the whole queue, during which no module is claimed. */
 export interface Pause {
   readonly reason: string;
-  /** Wall ms. */
+  /** When the pause began, in wall-clock ms. */
   readonly at: number;
 }
 
-/** A claim that holds the key of a limit, or of a group when it was told to stop. */
+/**
+ * A permit: a claim's hold on a limit, or on its concurrency group while its execution is stopping.
+ */
 export interface Seat extends RunningClaim {
   readonly session: SessionId;
 }
 
-/** A claim that has ended and whose execution was told to stop, but may still go on. Its run may be gone. */
+/**
+ * An ended claim whose execution is being stopped but may still be running. Its run may already
+ * have been removed.
+ */
 export interface EndingClaim extends Seat {
-  /** Keys of the limits that it holds until its execution has stopped. */
+  /** The keys of the permits that the claim holds until its execution has stopped. */
   readonly keys: readonly string[];
 }
 
-/** What the cell knows of one module of a run, or of one item of a module with `foreach`. */
+/** The state of one module of a run, or of one item of a `foreach` module. */
 export interface ModuleRecord {
   readonly run: RunRecord;
-  /** Position in the run. Modules of the specification come first, in its order; items of a `foreach` follow. */
+  /**
+   * The position in the run. The modules of the spec come first, in order, followed by `foreach`
+   * items.
+   */
   readonly index: number;
   /**
-   * Position of the module whose specification it follows: its own, or for an item that of the module with `foreach`.
+   * The position of this module's spec. It equals `index`, except for an item, which uses the spec
+   * of its `foreach` module.
    */
   readonly template: number;
-  /** Position of an item in its list; -1 for a module that is no item. */
+  /** The position of an item in its list, or -1 if the module is not an item. */
   readonly item: number;
-  /** What a node must have to execute it. Derived: of its specification, and `memoryRaised`. */
+  /** Derived from the spec and `memoryRaised`: what a node must have to run the module. */
   readonly requirement: Requirement;
-  /** Bytes of memory that it asks for since it had too little; 0 = what the specification says. */
+  /**
+   * The memory request in bytes after an out-of-memory retry, or 0 to use the amount in the spec.
+   */
   readonly memoryRaised: number;
   readonly phase: ModulePhase;
-  /** Derived: how many of the modules that it needs it still waits for (`isMet`). */
+  /** Derived: the number of dependencies that the module is still waiting for (`isMet`). */
   readonly waitingOn: number;
-  /** From 1. An Invalidate raises it, when the files that the module left are lost and it has to run again. */
+  /**
+   * Starts at 1, and increases when the module has to run again because its output files were lost.
+   */
   readonly generation: number;
-  /** Number of the current or last execution, from 1; 0 before the first claim. A lost node is not an attempt. */
+  /**
+   * The number of the current or last attempt, or 0 before the first claim. A node loss does not
+   * count as an attempt.
+   */
   readonly attempt: number;
-  /** Executions that failed and count as attempts. */
+  /** The number of failed executions that count as attempts. */
   readonly failures: number;
-  /** Times a node was lost while it executed this module. */
+  /** The number of times that a node was lost while running this module. */
   readonly losses: number;
-  /** Fence of the last claim, 0 when it was never claimed. It only rises, so a late result is known by its older fence. */
+  /**
+   * The fence of the last claim, or 0 if there was none. It only increases, so an older fence
+   * identifies a late result.
+   */
   readonly fence: Fence;
-  /** Fence of the failure that was counted last: a second report of it changes nothing. */
+  /** The fence of the last counted failure, so that a repeated report of it is ignored. */
   readonly countedFence: Fence;
-  /** Fence of the loss that was counted last: it is taken back when that execution turns out to be alive. */
+  /**
+   * The fence of the last counted loss. The loss is undone if that execution turns out to be alive.
+   */
   readonly lostFence: Fence;
-  /** Fence of the execution whose result is recorded, 0 when there is none. */
+  /** The fence of the execution whose result is recorded, or 0. */
   readonly acceptedFence: Fence;
-  /** Session that holds the live claim, 0 when there is none. */
+  /** The session that holds the live claim, or 0. */
   readonly session: SessionId;
-  /** Node of the last claim, or of the recorded result; '' when it was never claimed. */
+  /**
+   * The node of the last claim or of the recorded result, or '' if the module was never claimed.
+   */
   readonly nodeId: NodeId | '';
-  /** The claim of a second execution beside the first, null when there is none. */
+  /** The claim of a second, concurrent execution, or null. */
   readonly hedge: HedgeClaim | null;
-  /** Whether it has been hedged since its last claim. Each claim is hedged once at most. */
+  /** Whether the last claim has been hedged. Each claim is hedged at most once. */
   readonly hedged: boolean;
-  /** Claims from before the last one that may still deliver a result, oldest first. */
+  /** The superseded claims that may still deliver a result, oldest first. */
   readonly earlier: readonly EarlierClaim[];
-  /** Wall ms before which it is not claimed, so that retries wait. */
+  /**
+   * The module is not claimed before this wall-clock time in ms, for example during a retry delay.
+   */
   readonly notBefore: number;
-  /** Wall ms since when it can, or could, be claimed; 0 = since it is there. Cells below level 2 do not keep it. */
+  /**
+   * When the module last became claimable, in wall-clock ms, or 0 if it has been since its
+   * creation. Cells below level 2 do not record it.
+   */
   readonly readyAt: number;
-  /** Wall ms of the last claim. */
+  /** When the last claim was granted, in wall-clock ms. */
   readonly startedAt: number;
-  /** Wall ms when it became final, 0 before that. */
+  /** When the module reached a final phase, in wall-clock ms, or 0. */
   readonly finishedAt: number;
-  /** The recorded result, else the last failure that was counted, else null. */
+  /** The recorded result, or otherwise the last counted failure, or null. */
   readonly outcome: Outcome | null;
-  /** Executions that failed or were lost, oldest first, so that their logs can be read. Only the newest are kept. */
+  /** The failed and lost executions with their logs, oldest first. Only the newest are kept. */
   readonly executions: readonly EarlierExecution[];
-  /** When those executions were under way that ended before the module, oldest first. Only the newest are kept. */
+  /**
+   * The times of executions that ended before the module did, oldest first. Only the newest are
+   * kept.
+   */
   readonly past: readonly PastExecution[];
-  /** Nodes that have the files of the recorded result, as far as the log knows. */
+  /** The nodes that store the files of the recorded result, according to the log. */
   readonly holders: readonly NodeId[];
-  /** Last fence of the earlier generations: results up to it are refused. */
+  /** The last fence of earlier generations. Results with this or a lower fence are rejected. */
   readonly staleFence: Fence;
   /**
-   * How often in this generation it was handed back because an input could not be found, or lost at once what it
-   * left.
+   * How often the module was requeued in this generation because an input was missing, or an output
+   * was lost before it was recorded.
    */
   readonly inputsMissed: number;
-  /** Says in words why it is in this phase, where the phase alone does not. */
+  /** Why the module is in this phase, or ''. Pass it through `shownNote` for display. */
   readonly note: string;
   /**
-   * What its next execution goes on from, null for none. For a module that failed, that is the execution in a rerun.
+   * The checkpoint that the next execution resumes from, or null. A failed module keeps it for a
+   * rerun.
    */
   readonly checkpoint: Checkpoint | null;
-  /** Key of the work that its result may stand for (`cache.ts`), '' for none. No two modules have the same. */
+  /**
+   * The key under which the result is cached (`cache.ts`), or ''. No two modules have the same key.
+   */
   readonly cacheKey: string;
-  /** The run whose execution gave its result, 0 when that is its own. */
+  /** The run that originally produced this reused result, or 0 if the module ran itself. */
   readonly reusedFrom: RunNumber;
-  /** Derived: hash of everything that it works on. Computed when first asked for, '' before. */
+  /** Derived: the hash of the module's inputs. It is computed on first use, and '' until then. */
   readonly inputsHash: string;
-  /** Derived: digest of its output values. Computed when first asked for, null before. */
+  /**
+   * Derived: the digest of the module's outputs. It is computed on first use, and null until then.
+   */
   readonly valuesDigest: readonly number[] | null;
 }
 
-/** The items that a module with `foreach` got when its list was known. */
+/** The items that a `foreach` module expanded into. */
 export interface Expansion {
-  /** Position of the module with `foreach`. */
+  /** The position of the `foreach` module. */
   readonly template: number;
-  /** Position of the first item; the others follow it. */
+  /** The position of the first item. The other items follow it. */
   readonly first: number;
   readonly count: number;
-  /** Derived: items that are not final. */
+  /** Derived: the number of items that are not final. */
   open: number;
-  /** Derived: items that are claimed. */
+  /** Derived: the number of claimed items. */
   claimed: number;
-  /** Derived: items that failed. */
+  /** Derived: the number of failed items. */
   failed: number;
-  /** Derived: the `max-parallel` of the module, as a limit that only its items hold. */
+  /** Derived: the module's `max-parallel`, as a limit that only its items hold. */
   readonly limits: readonly Limit[];
 }
 
-/** How a run ends that goes on to clean up. */
+/** The phase and reason with which a run will end after its clean-up. */
 export interface Ending {
   readonly phase: 'failed' | 'cancelled';
   readonly reason: string;
-  /** Somebody cancelled it: whoever does so once more ends what is left, too. */
+  /** Whether the run was cancelled. If so, another cancel stops the clean-up too. */
   readonly cancelled: boolean;
 }
 
-/** What is known of a live run in which not every module waits for success alone (`conditions.ts`). */
+/** The extra state of a live run that uses conditions or `continue-on-error` (`conditions.ts`). */
 export interface Flow {
-  /** How each module of the specification stands, by position; 0 while it is open. */
+  /** The status of each module of the spec, by position. It is 0 while the module is open. */
   readonly standings: Uint8Array;
-  /** What open conditions came to: the standings under which the module, or the item, at this position is executed. */
+  /**
+   * The results of open conditions: the statuses under which the module or item at each position
+   * runs.
+   */
   readonly answers: Map<number, number>;
-  /** Set while it cleans up after a cancel, or after what it cannot get over. */
+  /** Set while the run cleans up after a cancel or an unrecoverable failure. */
   ending: Ending | null;
 }
 
@@ -255,158 +304,181 @@ export interface ForeignResult extends Pick<
   readonly sameInputs: boolean;
 }
 
-/** What the cell knows of one run, live or finished. */
+/** The state of one run, live or finished. */
 export interface RunRecord {
   readonly number: RunNumber;
-  /** Derived: its public id, made of its number and the id of the cell. */
+  /** Derived: the public id, computed from the run's origin. */
   readonly runId: RunId;
-  /** Derived: the beginning of `runId`, which is unique within the cell. */
+  /**
+   * Derived: the first part of `runId`, which is unique within the cell that the run was submitted
+   * to.
+   */
   readonly shortId: string;
   /**
-   * The specification. When the run has ended, only names, needs and parameters are kept and all else has its
-   * default.
+   * The run's spec. A finished run keeps only a summary with names, dependencies and parameters;
+   * the other fields have their defaults.
    */
   readonly spec: RunSpec;
-  /** Whether `spec` was reduced to that summary. */
+  /** Whether `spec` has been reduced to its summary. */
   readonly summary: boolean;
-  /** Chosen by whoever submitted it: a second Submit with the same key makes no second run. */
+  /** The client's deduplication key. A second submit with the same key returns this run. */
   readonly requestKey: string;
   /**
-   * The whole specification of a finished run, encoded, for a rerun; null when it was too large, or ended too long
-   * ago.
+   * The full encoded spec of a finished run, kept for reruns. It is null if the spec was too large
+   * or has been evicted.
    */
   readonly source: Uint8Array | null;
-  /** The finished run that this one runs again, 0 for none. */
+  /** The run that this one is a rerun of, or 0. */
   readonly rerunOf: RunNumber;
-  /** Derived: its id, '' for none. */
+  /** Derived: the id of the run `rerunOf`, or ''. */
   readonly rerunOfId: RunId | '';
-  /** Another cell had it as well, and may go on with it (`diverged-cells.ts`). */
+  /** Whether another cell also had this run and may still be running it (`diverged-cells.ts`). */
   readonly shared: boolean;
   readonly phase: RunPhase;
-  /** Wall ms. */
+  /** When the run was accepted, in wall-clock ms. */
   readonly submittedAt: number;
-  /** Wall ms of the first claim, 0 before that. */
+  /** When the first module was claimed, in wall-clock ms, or 0. */
   readonly startedAt: number;
-  /** Wall ms when it ended, 0 before that. */
+  /** When the run finished, in wall-clock ms, or 0. */
   readonly finishedAt: number;
-  /** Says why the run did not succeed; '' when it did, or has not ended. */
+  /**
+   * Why the run failed or was cancelled, and otherwise ''. Pass it through `shownReason` for
+   * display.
+   */
   readonly reason: string;
-  /** Set in the phase `paused`, and only then. */
+  /** Set exactly while the phase is `paused`. */
   readonly paused: Pause | null;
   /** The pauses and resumes of a live run as a replicated table, which `paused` mirrors. Null until the first pause. */
   readonly pauses: Table | null;
-  /** The id in the idempotency keys of a live run that an older version could execute; otherwise '' (`idempotency.ts`). */
+  /**
+   * The run id used in the idempotency keys of a live run that an older version could run;
+   * otherwise '' (`idempotency.ts`).
+   */
   readonly legacyKeyPrefix: RunId | '';
-  /** The runs of a group take their turns by this number and then by their own. Only a merge makes it differ from 0. */
+  /**
+   * The runs of a concurrency group are ordered by this value, then by run number. It is 0 unless a
+   * merge has reordered the group.
+   */
   readonly turn: number;
   /** Results from other cells that are recorded when the run ends, unless their modules succeed here. */
   readonly deferred: Map<string, ForeignResult> | null;
-  /** The modules of the specification, then the items of each expansion. */
+  /** The modules of the spec, followed by the items of each expansion. */
   readonly modules: readonly ModuleRecord[];
-  /** The lists of items, by position of the module with `foreach`, in the order in which they became known. */
+  /** The expansions by the position of their `foreach` module, in the order of their creation. */
   readonly expansions: ReadonlyMap<number, Expansion>;
-  /**
-   * Positions of modules whose files were taken over from an earlier result, until somebody confirms that the files
-   * are there.
-   */
+  /** The positions of modules that reused a result whose files no node has confirmed yet. */
   readonly unconfirmed: Set<number>;
-  /** Derived: children of module i are `childList[childStart[i]]` to before `childStart[i + 1]`. */
+  /**
+   * Derived: the dependants of module i are `childList[childStart[i]]` up to but excluding
+   * `childList[childStart[i + 1]]`.
+   */
   readonly childStart: Int32Array;
   readonly childList: Int32Array;
-  /** Derived: how many modules are in each phase, by `phaseOrdinal`. */
+  /** Derived: the number of modules in each phase, indexed by `phaseOrdinal`. */
   readonly counts: Int32Array;
-  /** Derived: null for a finished run, and for one without `concurrency`. */
+  /** Derived: the concurrency group of a live run, or null. */
   readonly group: Group | null;
-  /** Null for a finished run, and for one whose modules all wait for the success of what they need. */
+  /**
+   * The state of the run's conditions. It is null for a finished run, and for a run without
+   * conditions.
+   */
   readonly flow: Flow | null;
-  /** Derived: the waves of a live run with `barrier: wave`, null for all others. */
+  /** Derived: the waves of a live run with `barrier: wave`, or null. */
   readonly waves: Waves | null;
   /**
-   * Derived: how often one of its modules ran again after an Invalidate. Only that can change inputs under an
-   * execution.
+   * Derived: how often a module of the run has entered a new generation. Inputs can change during
+   * an execution only if this is not 0.
    */
   readonly remade: number;
-  /** Derived: modules that have a hedge now. */
+  /** Derived: the number of modules that currently have a hedge. */
   readonly hedges: number;
-  /** Derived: its claims in `awaitingCopies` of the cell. */
+  /** Derived: the number of this run's claims in the cell's `awaitingCopies`. */
   readonly awaitingCopies: number;
-  /** Derived: cpu that its live claims reserve on all nodes, in thousandths of a slot. */
+  /** Derived: the CPU that the run's live claims reserve on all nodes, in thousandths of a slot. */
   readonly milliCpuUsed: number;
-  /** Derived: modules that ask for more memory than their specification says. */
+  /** Derived: the number of modules whose memory request was raised by a retry. */
   readonly raised: number;
-  /** Derived: size of the output values that are kept. */
+  /** Derived: the total size of the stored output values, in bytes. */
   readonly valuesBytes: number;
-  /** Derived: length of all tails that are kept, in characters. */
+  /** Derived: the total length of the stored log tails, in characters. */
   readonly tailsLength: number;
-  /** Log index of the last change. As long as it stays the same, so does what a snapshot holds of the run. */
+  /**
+   * The log index of the last change. The run's snapshot section stays the same until this changes.
+   */
   readonly revision: LogIndex;
 }
 
-/** A node that takes part in the work of the cell, from SessionOpen to SessionExpire. */
+/** A node's registration as a worker of the cell, from `sessionOpen` to `sessionExpire`. */
 export interface SessionRecord {
   readonly id: SessionId;
   readonly nodeId: NodeId;
-  /** The disk with its log, '' for a node that never votes. */
+  /** The id of the disk that holds the node's log, or '' for a node that never votes. */
   readonly member: MemberId | '';
-  /** Names the process of the node: it has another one after each start. */
+  /** Identifies the node's process. It changes with every restart. */
   readonly bootId: string;
   readonly name: string;
   readonly capabilities: Capabilities;
-  /** Wall ms. */
+  /** When the session was opened, in wall-clock ms. */
   readonly openedAt: number;
-  /** Derived: cpu that its claims reserve, in thousandths of a slot, without those that await copies only. */
+  /**
+   * Derived: the CPU that the session's claims reserve, in thousandths of a slot. Claims in
+   * `awaitingCopies` reserve none.
+   */
   readonly milliCpuUsed: number;
-  /** Derived: memory that the same claims reserve, in bytes. */
+  /** Derived: the memory that the session's claims reserve, in bytes. */
   readonly memoryUsed: number;
-  /** Derived: its live claims, each with its module. */
+  /** Derived: the modules of the session's live claims, by fence. */
   readonly claims: Map<Fence, ModuleRecord>;
-  /** Derived: whether this node could meet a requirement, by the key of the requirement. */
+  /** Derived: a memo of whether the node meets each requirement, by the requirement's key. */
   readonly fitsMemo: Map<string, boolean>;
 }
 
-/** What a request key has led to, so that a repeated Submit gets the same run. */
+/** The run that a request key created, so that a repeated submit returns the same run. */
 export interface RequestEntry {
-  /** 0 for one that another cell had forgotten before this one took it in. */
+  /** The run's number, or 0 if another cell removed the run before the key was imported. */
   readonly run: RunNumber;
-  /** Where that was submitted. */
+  /** The origin of a run that has no number in this cell. */
   readonly home?: Home;
-  /** Derived: the id of the run. It stays when the run has been retired. */
+  /** Derived: the id of the run, which is kept after the run is removed. */
   readonly runId: RunId;
-  /** Wall ms when the request was accepted. */
+  /** When the request was accepted, in wall-clock ms. */
   readonly at: number;
-  /** Derived: when the key was made, by the clock of its maker (`timeOfKey`). */
+  /** Derived: when the key was created, by the client's clock (`timeOfKey`). */
   readonly time: number;
 }
 
-/** A Submit too large for one entry, of which some parts have come. */
+/** A multi-part submit that is still missing some parts. */
 export interface UnfinishedSubmit {
-  /** How many parts it has. */
+  /** The total number of parts. */
   readonly parts: number;
   readonly received: (Uint8Array | undefined)[];
-  /** Size of all that has come. */
+  /** The total size of the parts received so far. */
   bytes: number;
-  /** Wall ms when the last part came. */
+  /** When the latest part arrived, in wall-clock ms. */
   at: number;
 }
 
-/** All that a cell knows. Every member has the same state at the same `appliedIndex`. */
+/** The replicated state of a cell. Every member has the same state at the same `appliedIndex`. */
 export interface CellState {
   readonly hooks: CellHooks;
-  /** The name of the cell, '' before Genesis. */
+  /** The id of the cell, or '' before the `genesis` command. */
   cellId: CellId | '';
   clusterName: string;
   createdAt: number;
   founder: NodeId | '';
   appliedIndex: LogIndex;
-  /** The time of the cell: the newest wall stamp of an entry, in ms. It never goes back. */
+  /** The log time: the latest wall-clock timestamp of any entry, in ms. It never decreases. */
   now: number;
-  /** The `LEVEL` up to which the log may use commands and fields: every member understands it. Only rises. */
+  /**
+   * The highest `LEVEL` whose commands and fields the log may use. Every member supports it, and it
+   * never decreases.
+   */
   level: number;
   /** Whether a run or a table row was ever accepted. Only a cell that has neither is wiped when it meets another. */
   established: boolean;
-  /** The cell that this one gave way to, '' for none. */
+  /** The cell that this one merged into when it closed, or ''. */
   closedFor: CellId | '';
-  /** How it came about from other cells. */
+  /** The cell's lineage: its predecessors, its diverged cells and the origins of imported runs. */
   readonly kin: Kin;
   /** Open sessions, by id, in the order in which they were opened. */
   readonly sessions: Map<SessionId, SessionRecord>;
@@ -422,49 +494,57 @@ export interface CellState {
   readonly drained: Set<NodeId>;
   /** Set while nothing new is claimed in the whole cell. It mirrors the table `pauses`. */
   queuePaused: Pause | null;
-  /** Claims that hold limits and were told to stop, until it is known that they have, by fence. */
+  /** The stopping claims that still hold permits, by fence. */
   readonly ending: Map<Fence, EndingClaim>;
   /**
-   * Live claims whose execution is over and whose files are being copied to a second node. They hold no room and no
-   * limits.
+   * The live claims whose execution has finished and whose files are being copied to a second node.
+   * They hold no resources or permits.
    */
   readonly awaitingCopies: Set<Fence>;
-  /** Derived: the claims that hold each key of a limit, live and ending ones, by fence. */
+  /** Derived: the permits of live and stopping claims, by limit key and fence. */
   readonly seats: Map<string, Map<Fence, Seat>>;
-  /** Derived: by key, the groups of `concurrency` that live runs name. */
+  /** Derived: the concurrency groups of live runs, by key. */
   readonly groups: Map<string, Group>;
-  /** Last known name of each node, also of those that have left. Whose session was opened longest ago comes first. */
+  /**
+   * The last known name of each node, including nodes that have left, ordered by when they last
+   * opened a session.
+   */
   readonly nodeNames: Map<NodeId, string>;
   /** Live and finished runs, by number, in the order in which they were submitted. */
   readonly runs: Map<RunNumber, RunRecord>;
   /** Derived: the finished runs, in the order in which they ended. */
   readonly finished: Map<RunNumber, RunRecord>;
-  /** Derived: the module whose result may stand for the same work, by `cacheKey`. */
+  /** Derived: the result cache, which maps each `cacheKey` to the module that has the result. */
   readonly cache: Map<string, ModuleRecord>;
-  /** Derived: the finished runs whose whole specification is kept, in the order in which they ended. */
+  /** Derived: the finished runs whose full spec is kept, in the order in which they ended. */
   readonly sources: Map<RunNumber, RunRecord>;
-  /** Derived: size of these specifications. */
+  /** Derived: the total size of the specs in `sources`. */
   sourceBytes: number;
-  /** Request keys that are remembered, oldest first. */
+  /** The remembered request keys, oldest first. */
   readonly requests: Map<string, RequestEntry>;
-  /** Wall ms. A request key that was made before it may have been forgotten, and is refused. */
+  /**
+   * Unknown request keys created before this wall-clock time in ms are refused, because they may
+   * have been evicted.
+   */
   requestHorizon: number;
-  /** Submits of which some parts have come, by request key. */
+  /** The incomplete multi-part submits, by request key. */
   readonly unfinished: Map<string, UnfinishedSubmit>;
-  /** Size of all these parts. */
+  /** The total size of the parts in `unfinished`. */
   unfinishedBytes: number;
   /**
-   * Average duration in ms, by name of the pipeline and of the module. The pipeline that was submitted longest ago
-   * comes first.
+   * The average durations in ms, by pipeline name and module name. The least recently submitted
+   * pipeline comes first.
    */
   readonly learned: Map<string, Map<string, number>>;
-  /** Derived: modules of live runs. */
+  /** Derived: the number of modules in live runs. */
   liveModules: number;
-  /** Derived: modules of finished runs. */
+  /** Derived: the number of modules in finished runs. */
   finishedModules: number;
-  /** Derived: size of the values and tails that finished runs keep. */
+  /** Derived: the total size of the output values and log tails of finished runs. */
   finishedBytes: number;
-  /** Derived: digest of what a snapshot holds of each run, with the revision that it was made from. */
+  /**
+   * Derived: the digest of each run's snapshot section, with the revision that it was computed for.
+   */
   readonly runHashes: WeakMap<
     RunRecord,
     { readonly revision: LogIndex; readonly digest: readonly number[] }
@@ -497,7 +577,7 @@ export const runPhases = [
   'cancelled',
 ] as const satisfies readonly RunPhase[];
 
-/** Position of each phase in `counts` of a run. The final ones come last. */
+/** The index of each phase in a run's `counts`. The final phases come last. */
 export const phaseOrdinal: Readonly<Record<ModulePhase, number>> = {
   waiting: 0,
   ready: 1,
@@ -521,7 +601,7 @@ export function countOf(run: RunRecord, phase: ModulePhase): number {
   return run.counts[phaseOrdinal[phase]]!;
 }
 
-/** How many modules of the run are not final. */
+/** Counts the modules of a run that are not final. */
 export function openModules(run: RunRecord): number {
   return (
     countOf(run, 'waiting') +
@@ -540,15 +620,15 @@ export function moduleAt(
 }
 
 /**
- * The time of the cell once an entry with this stamp is applied. It never goes back, whatever the clock of a new
- * leader says.
+ * Returns the log time after applying an entry with this timestamp. It never decreases, even if a
+ * new leader's clock is behind.
  */
 export function timeAfter({ now }: CellState, stamp: number): number {
-  // Written so that NaN changes nothing.
+  // Both comparisons are false for NaN, so it leaves the time unchanged.
   return stamp > now && stamp <= NOW_MAX_MS ? Math.floor(stamp) : now;
 }
 
-/** An empty cell, before Genesis. */
+/** Returns an empty cell, as it is before the `genesis` command. */
 export function createCell(hooks: CellHooks): CellState {
   assert(typeof hooks.decodeSubmit === 'function', 'a cell needs its decoder');
   return {
@@ -592,24 +672,30 @@ export function createCell(hooks: CellHooks): CellState {
   };
 }
 
-/** The live runs of one group. */
+/** The live runs of one concurrency group. */
 export interface Group {
-  /** What executions hold that were told to stop. */
+  /** The permit key that stopping executions of the group hold. */
   readonly key: string;
-  /** In the order in which they came. */
+  /** The runs in the order of their turns. */
   readonly runs: Set<RunRecord>;
 }
 
-/** Derived from the specification and the phases of the modules. */
+/** The waves of a run, derived from its spec and the phases of its modules. */
 export interface Waves {
-  /** Wave of each module, from 0. */
+  /** The wave of each module, starting at 0. */
   readonly of: Int32Array;
-  /** Modules of wave w, in file order: `list[start[w]]` to before `list[start[w + 1]]`. */
+  /**
+   * The modules of wave w are `list[start[w]]` up to but excluding `list[start[w + 1]]`, in file
+   * order.
+   */
   readonly start: Int32Array;
   readonly list: Int32Array;
-  /** Modules per wave that are not final. */
+  /** The number of modules in each wave that are not final. */
   readonly open: Int32Array;
-  /** The first wave that has open modules: those of later ones wait. The number of waves when there is none. */
+  /**
+   * The first wave with open modules, or the number of waves if there is none. Modules of later
+   * waves must wait.
+   */
   current: number;
 }
 

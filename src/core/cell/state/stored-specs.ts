@@ -1,10 +1,16 @@
-/** Specifications of finished runs, encoded, so that they can be run once more; as many as there is room for, the newest. */
+/**
+ * Keeps the encoded specs of the most recently finished runs, within a size budget, so that they
+ * can be rerun.
+ */
 import { assert } from '../../lib/assert.ts';
 import { SOURCE_BYTES_MAX, SOURCES_BYTES_MAX } from '../spec/limits.ts';
 import { editRun } from './mutate.ts';
 import type { CellState, RunRecord } from './state.ts';
 
-/** Call before its specification is reduced to a summary. */
+/**
+ * Stores a finishing run's full spec, and evicts the oldest specs if needed. Call it before the
+ * spec is reduced to a summary.
+ */
 export function keepSource(state: CellState, run: RunRecord): void {
   const source = state.hooks.encodeSubmit(run.spec);
   if (source.length === 0 || source.length > SOURCE_BYTES_MAX) return;
@@ -17,7 +23,10 @@ export function keepSource(state: CellState, run: RunRecord): void {
   }
 }
 
-/** Of those that ended in the same millisecond the first submitted. Runs of other cells come in any order. */
+/**
+ * Returns the run with a stored spec that finished first; the lower run number breaks ties. It
+ * scans all of them, because imported runs arrive in any order.
+ */
 function oldestOf({ sources }: CellState): RunRecord {
   let oldest: RunRecord | undefined;
   for (const run of sources.values()) {
@@ -33,7 +42,7 @@ export function addSource(state: CellState, run: RunRecord): void {
   state.sourceBytes += run.source?.length ?? 0;
 }
 
-/** The run is removed, or its source is to be. */
+/** Removes a run's spec from the accounting, before the run or the spec is deleted. */
 export function dropSource(state: CellState, run: RunRecord): void {
   if (state.sources.delete(run.number)) state.sourceBytes -= run.source?.length ?? 0;
 }

@@ -1,6 +1,7 @@
 /**
- * Waves of a run: a module is one wave behind the last of its needs. They matter to the reducer in runs with
- * `barrier: wave`, where a wave begins when all earlier ones have ended, however they did.
+ * The waves of a run. A module's wave is one after the latest wave of its dependencies. The reducer
+ * uses waves only in runs with `barrier: wave`, where a wave starts once all earlier ones have
+ * ended, whatever their results.
  */
 import { assert } from '../../lib/assert.ts';
 import { drained, type Slice } from '../../lib/slice.ts';
@@ -10,7 +11,10 @@ import { orderInSlices, type Children } from '../spec/needs.ts';
 import type { ModuleRecord, Waves } from './state.ts';
 import type { ModuleSpec } from '../spec/types.ts';
 
-/** Wave of each module: 0 for those without needs, else 1 + the highest of its needs. */
+/**
+ * Returns the wave of each module: 0 without dependencies, and otherwise one more than the highest
+ * wave of its dependencies.
+ */
 export function waveOfEach(modules: readonly Pick<ModuleSpec, 'needs'>[]): Int32Array {
   return drained((slice) => wavesInSlices(modules, slice));
 }
@@ -31,7 +35,7 @@ function* wavesInSlices(
   return waves;
 }
 
-/** As of a run that was just submitted. */
+/** Builds the waves of a newly submitted run. */
 export function* newWavesInSlices(
   modules: readonly Pick<ModuleSpec, 'needs'>[],
   children: Children,
@@ -52,32 +56,41 @@ export function* newWavesInSlices(
   return { of, start, list, open, current: 0 };
 }
 
-/** Goes on to the first wave that has open modules. @returns whether that is another one than before. */
+/**
+ * Advances to the first wave that has open modules.
+ * @returns Whether the current wave changed.
+ */
 export function nextWave(waves: Waves): boolean {
   const before = waves.current;
   while (waves.current < waves.open.length && waves.open[waves.current] === 0) waves.current++;
   return waves.current !== before;
 }
 
-/** It waits for what it needs, or for its wave. */
+/** Whether a module is waiting for a dependency or for its wave. */
 function isHeld(module: ModuleRecord): boolean {
   const { waves } = module.run;
   return openNeeds(module) > 0 || (waves !== null && waves.of[module.template]! > waves.current);
 }
 
-/** Where a module that nobody executes stands: it waits for others, or for the answer to its condition. */
+/**
+ * Returns the phase of an open module without a claim. It is `waiting` while a dependency, its wave
+ * or its condition is pending.
+ */
 export function restPhase(module: ModuleRecord): 'waiting' | 'ready' {
   return isHeld(module) || isUnanswered(module) ? 'waiting' : 'ready';
 }
 
-/** It waits for nothing but the answer to its condition. */
+/** Whether a module is only waiting for the leader to evaluate its condition. */
 export function isAsked(module: ModuleRecord): boolean {
   return (
     module.phase === 'waiting' && module.item === -1 && !isHeld(module) && judge(module) === 'ask'
   );
 }
 
-/** A module that had ended is open again. @returns whether a wave that had begun waits for it now. */
+/**
+ * Counts an ended module as open again.
+ * @returns Whether a later wave that had already started must now wait for it.
+ */
 export function reopenWave(waves: Waves, module: number): boolean {
   const wave = waves.of[module]!;
   waves.open[wave]!++;

@@ -1,7 +1,10 @@
 /**
  * Makes resent commands harmless. A command with a write id is applied once; a second copy changes
  * nothing and gets the reply of the first. All other commands are identified by a request key or a
- * fence, or set a value that is the same the second time (PROTOCOL §6).
+ * fence, or set a value that is the same the second time. See docs/internals/claims.md.
+ *
+ * The stored replies include error messages, which are therefore part of snapshots and of the state
+ * hash. They are only returned and never interpreted.
  */
 import { mutant } from '../../lib/mutants.ts';
 import { PlainReader, type Plain } from '../../lib/plain.ts';
@@ -30,7 +33,9 @@ export function applyOnce(state: CellState, command: Command, apply: () => Appli
   return applied;
 }
 
-/** A client may resend its write to the cell that this one merges into. */
+/**
+ * Whether a command comes from a client, which may resend it to the cell that this one merges into.
+ */
 function isClientWrite({ type }: Command): boolean {
   return type !== 'sessionOpen' && type !== 'move' && type !== 'rival';
 }

@@ -5,7 +5,7 @@
  */
 import { trimTombstones, type Row, type Table, type Version } from './table.ts';
 
-/** Adds what `other` knows to `table`. */
+/** Merges the rows and tombstones of `other` into `table`. */
 export function mergeTable(table: Table, other: Table): void {
   const { rows, tombstones } = table;
   for (const id of other.tombstones) tombstones.add(id);
@@ -20,7 +20,10 @@ export function mergeTable(table: Table, other: Table): void {
   trimTombstones(table);
 }
 
-/** A version that lost without being replaced by another one is kept as a conflict. */
+/**
+ * Merges the copies of one row. A losing version that no other version has replaced is kept as a
+ * conflict.
+ */
 function mergeRow(copies: readonly Row[]): Row {
   const all = copies.flatMap(({ versions }) => versions).sort(byPrecedence);
   const [winner, ...losers] = all as [Version, ...Version[]];
@@ -34,7 +37,10 @@ function mergeRow(copies: readonly Row[]): Row {
   return { id: copies[0]!.id, at, versions: [winner, ...conflicts] };
 }
 
-/** A write that two cells applied to different rows has one id and two values. */
+/**
+ * Orders versions with the winner first. The value breaks ties, because a write that two cells
+ * applied to different rows has one id and two values.
+ */
 function byPrecedence(a: Version, b: Version): number {
   return b.count - a.count || compare(b.id, a.id) || compare(b.value, a.value);
 }

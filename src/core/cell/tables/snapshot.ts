@@ -11,7 +11,10 @@ export function emptyTables(): Tables {
   return Object.fromEntries(tableNames.map((name) => [name, emptyTable()])) as Tables;
 }
 
-/** Empty tables are left out, so declaring a new table does not change existing snapshots. */
+/**
+ * Encodes all tables. Empty ones are omitted, so declaring a new table does not change existing
+ * snapshots.
+ */
 export function tablesPlain(tables: Tables): Plain[] {
   return tableNames.flatMap((name) =>
     isEmpty(tables[name]) ? [] : [[name, tablePlain(tables[name])]],

@@ -23,7 +23,10 @@ export function encodeValue<Name extends TableName>(table: Name, value: ValueOf<
   return JSON.stringify(codecs[table].fields(value));
 }
 
-/** @returns undefined if the text is not a valid value of this table. */
+/**
+ * Decodes the value of a row.
+ * @returns undefined if the text is not a valid value for this table.
+ */
 export function decodeValue<Name extends TableName>(
   table: Name,
   text: string,
