@@ -109,7 +109,7 @@ export class CellDisk {
         this.#context.note(
           'info',
           'log-renewed',
-          `The log on this disk, in which no run was ever accepted, is begun anew: its identity cannot be used (${found.reason})`,
+          `Starting a new Raft log, because the identity of the existing one is unusable (${found.reason}). The old log contained no runs`,
         );
       return undefined;
     }
@@ -125,13 +125,13 @@ export class CellDisk {
       this.#context.note(
         'warn',
         'identity-renewed',
-        'the file `identity` beside the log was lost: it is made again from the log, which is whole',
+        'the `identity` file next to the Raft log is missing; recreating it from the log, which is intact',
       );
     if (recovered.torn)
       this.#context.note(
         'warn',
         'log-cut',
-        'The last write in the log is not whole and is cut off: what a power cut leaves of a write that nobody was told of. If there was none, check the disk',
+        'Discarded an incomplete write at the end of the Raft log. This is expected after a power failure, and the write was never acknowledged. If there was no power failure, check the disk',
       );
     if (recovered.empty) return undefined;
     if (init.vote) return recovered;
@@ -147,7 +147,7 @@ export class CellDisk {
       this.#context.note(
         'warn',
         'log-unused',
-        'Runs were accepted in the log on this disk, and no other node votes on them: this one waits for somebody to lead them. Start it without --no-vote, or on another data directory',
+        'The Raft log in this data directory contains runs, and this node is its only voter, so no leader can be elected. Restart the node without --no-vote, or use another data directory',
       );
   }
 

@@ -31,6 +31,10 @@ import type { Damage, Recovered } from './storage/recover.ts';
 
 const QUIET_POLL_MS = 10;
 
+function takeoverText(yields: boolean): string {
+  return yields ? 'accepts new runs, but does not continue unfinished ones' : 'continues all runs';
+}
+
 export interface CellHostHooks extends Pick<LeaderHooks, 'requests' | 'inventory'>, AutopilotHooks {
   applied(index: LogIndex, events: readonly CellEvent[]): void;
   /**
@@ -277,12 +281,9 @@ export class CellHost {
     yield* this.#disk.joinCell(cell);
     if (this.#context.stopped) return;
     this.#task = undefined;
-    this.#context.note(
-      'info',
-      'cell-founded',
-      `nobody answered: founded cell ${cell.slice(0, 8)}`,
-      { cell },
-    );
+    this.#context.note('info', 'cell-founded', 'found no existing cluster; started a new one', {
+      cell,
+    });
     this.#open(this.#disk.readLog());
     this.#hooks.adopted(cell);
     this.#replica?.start();
@@ -342,7 +343,7 @@ export class CellHost {
     this.#continueAs(
       cellId,
       before,
-      `nobody leads cell ${before.slice(0, 8)} any more: ${names.join(', ')} out of reach; this node ${yields ? 'takes new runs' : 'goes on with all runs'}, as cell ${cellId.slice(0, 8)}`,
+      `no leader, and ${names.join(', ')} cannot be reached; this node is taking over and ${takeoverText(yields)}`,
     );
   }
 
@@ -369,7 +370,8 @@ export class CellHost {
       this.#context.note(
         'error',
         'previous-log-damaged',
-        `The log that this node kept of cell ${before.slice(0, 8)} is damaged (${recovered.damage?.reason ?? 'its files are missing'}), so the node cannot continue from it. Bring back a node of cell ${target.slice(0, 8)}, which has its runs`,
+        `The Raft log that this node kept from before the merge is damaged (${recovered.damage?.reason ?? 'its files are missing'}), so the node cannot continue from it. Bring back a node of the cluster that it merged into, which has its runs`,
+        { before, target },
       );
       this.#disk.ignorePrevious();
       this.#task = undefined;
@@ -395,7 +397,7 @@ export class CellHost {
     this.#continueAs(
       cellId,
       before,
-      `cell ${target.slice(0, 8)} became unreachable before this node had received its log; this node ${yields ? 'takes new runs' : 'continues all runs'} from its previous log, as cell ${cellId.slice(0, 8)}`,
+      `the merge target became unreachable before this node received its log; this node is taking over from its previous log and ${takeoverText(yields)}`,
     );
   }
 
@@ -524,7 +526,7 @@ export class CellHost {
       this.#context.note(
         'error',
         'snapshot-refused',
-        `a snapshot from ${from} cannot be read: ${error.message}`,
+        `a snapshot from ${this.#context.nameOf(from)} cannot be read: ${error.message}`,
         { from },
       );
     }
@@ -554,12 +556,9 @@ export class CellHost {
    * everything that earlier leaders committed.
    */
   #lead(replica: Replica): void {
-    this.#context.note(
-      'info',
-      'leader-elected',
-      `leads cell ${replica.cell.slice(0, 8)} in term ${replica.raft.term}`,
-      { term: replica.raft.term },
-    );
+    this.#context.note('info', 'leader-elected', 'this node is now the leader', {
+      term: replica.raft.term,
+    });
     this.#leader = new Leader(this.#context, replica, {
       contacts: () => this.#contacts(),
       requests: this.#hooks.requests,
@@ -620,7 +619,7 @@ export class CellHost {
     this.#context.note(
       'warn',
       'storage-renewed',
-      'the cell lives and has all that was in the damaged log: it is dropped, and this node joins as a new member',
+      'the other nodes have everything that was in the damaged log; discarding it and rejoining as a new member',
     );
     this.renewStorage(() => {});
   }

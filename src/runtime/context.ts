@@ -42,6 +42,8 @@ export class NodeContext {
   /** Delivers a message to this node as if it came from the network. The runtime sets this. */
   receiveWork: (from: NodeId, message: WorkMessage) => void = () => {};
   receiveBlob: (from: NodeId, message: BlobMessage) => void = () => {};
+  /** Returns a node's name for log lines, or the end of its peer ID if the name is unknown. The runtime sets this. */
+  nameOf: (node: NodeId | '') => string = (node) => node.slice(-8);
   #stopped = false;
   readonly #timers = new Set<Timer>();
   readonly #onStop = new Set<() => void>();

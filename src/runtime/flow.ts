@@ -55,7 +55,7 @@ export function run<T>(flow: Flow<T>, { done, wanted = () => true }: RunOptions<
     let answer: { readonly value: unknown } | undefined;
     let waits = false;
     step((value) => {
-      assert(answer === undefined, 'a step is answered once');
+      assert(answer === undefined, 'a flow step must call back only once');
       answer = { value };
       if (waits && wanted()) goOn(value);
     });

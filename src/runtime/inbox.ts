@@ -74,7 +74,7 @@ export class Inbox {
       this.#context.note(
         'warn',
         'frame-dropped',
-        `a message from ${from} on ${channel} could not be read: ${error.message}`,
+        `dropped a malformed message from ${this.#context.nameOf(from)} on the ${channel} channel: ${error.message}`,
         { from, channel },
       );
     }

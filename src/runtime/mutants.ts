@@ -22,50 +22,50 @@ export const runtimeMutants = [
     name: 'no-self-fence',
     rule: '§4 supervisor',
     breaks:
-      'The supervisor is never given a deadline: a worker that nobody hears goes on with effectful modules.',
+      'The supervisor is never given a deadline: a worker without contact with the leader keeps running effectful modules.',
   },
   {
     name: 'late-start',
     rule: '§4 supervisor',
-    breaks: 'An effectful module is begun although the fence deadline has passed.',
+    breaks: 'An effectful module is started although the fence deadline has passed.',
   },
   {
     name: 'conditions-left-open',
     rule: '§6 conditions',
-    breaks: 'A new leader does not look for conditions that the one before it did not evaluate.',
+    breaks: 'A new leader does not evaluate the conditions that its predecessor left open.',
   },
   {
     name: 'step-is-sleep',
     rule: '§4 suspend',
     breaks:
-      'A wall clock that is set forward counts as sleep: effectful modules are stopped and begun again.',
+      'A wall clock that is set forward counts as sleep: effectful modules are stopped and restarted.',
   },
   {
     name: 'ages-by-log-time',
     rule: '§4 ages',
-    breaks: 'A finished run is as old as the time of the log says, also when that has leapt.',
+    breaks: 'The age of a finished run is taken from log time, even after log time has jumped.',
   },
   {
     name: 'code-not-awaited',
     rule: '§6 files',
-    breaks: 'A function is begun although the blob that its code is has not arrived.',
+    breaks: 'A function is started before the blob with its code has arrived.',
   },
   {
     name: 'needs-ignored',
     rule: '§6 files',
-    breaks: 'A sweep removes what is old, also when a run that lives refers to it.',
+    breaks: 'A sweep removes old blobs even if an unfinished run refers to them.',
   },
   {
     name: 'damage-forgotten',
     rule: '§1 accepted runs',
     breaks:
-      'A log that is damaged, or that cannot be applied for want of a majority, counts as one in which no run was ever accepted.',
+      'A log that is damaged, or that cannot be applied without a quorum, is treated as having no runs.',
   },
   {
     name: 'reads-go-back',
     rule: 'S23',
     breaks:
-      'A read that may be behind is answered from whatever copy is at hand, also one from before what this node has shown already.',
+      'A local read is answered from any available replica, even one older than a state that this node already returned.',
   },
   {
     name: 'number-outlives-cell',
@@ -76,46 +76,45 @@ export const runtimeMutants = [
   {
     name: 'work-left-behind',
     rule: '§7 carried claims',
-    breaks: 'A node that comes into the cell which has taken its runs in ends what it executes.',
+    breaks: 'A node cancels its executions when it joins the cell that imported its runs.',
   },
   {
     name: 'nobody-goes-on',
     rule: '§7 successor',
-    breaks: 'Whoever is left of a cell waits for its majority for ever.',
+    breaks: 'The remaining nodes of a cell wait forever for a quorum instead of taking over.',
   },
   {
     name: 'held-up-goes-on',
     rule: '§7 successor',
-    breaks:
-      'A member that did not run for a while takes the silence for that of the others, and goes on without them.',
+    breaks: 'A member that was paused mistakes the pause for a silent leader, and takes over.',
   },
   {
     name: 'stranger-takes-all',
     rule: '§7 successor',
     breaks:
-      'The second of two machines goes on with all runs also when it has heard no leader since its start.',
+      'The standby of a two-node cell continues all runs even if it has not seen a leader since it started.',
   },
   {
     name: 'no-look-around',
     rule: '§7 rivals',
     breaks:
-      'The only voter gives work away as soon as it is back, before it can know of a newer cell.',
+      'The only voter assigns work right after a restart, before it can discover a successor cell.',
   },
   {
     name: 'rival-gone-early',
     rule: '§7 rivals',
-    breaks: 'What another cell gave away counts as ended as soon as nobody can lead it.',
+    breaks:
+      'The executions of a diverged cell count as ended as soon as that cell can no longer have a leader.',
   },
   {
     name: 'move-not-taken-back',
     rule: '§7 move',
-    breaks: 'A cell whose senior vanishes in the middle of the move begins nothing any more.',
+    breaks: 'A cell never resumes scheduling if its merge target disappears during the merge.',
   },
   {
     name: 'closed-unsent',
     rule: '§7 move',
-    breaks:
-      'A cell closes when the senior one has the runs that have ended, without those that live.',
+    breaks: 'A cell closes after sending only its finished runs to the merge target.',
   },
   {
     name: 'no-back-pressure',
@@ -125,7 +124,7 @@ export const runtimeMutants = [
   {
     name: 'known-cell-forgotten',
     rule: '§7 known cell',
-    breaks: 'A node without a log takes itself for new at every start.',
+    breaks: 'A node without a log forgets its cell at every restart.',
   },
   {
     name: 'previous-log-wiped',

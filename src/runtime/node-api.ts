@@ -150,7 +150,7 @@ export class RuntimeNodeApi implements NodeApi {
       if (!final)
         throw new SkeinError(
           'RUN_LIVE',
-          `run ${summary.shortId} has not ended yet: only finished runs are removed`,
+          `run ${summary.shortId} has not finished; only finished runs can be removed`,
           { runId: summary.runId },
         );
       const write = writeId(key, ['remove'], found.runId);
@@ -615,7 +615,7 @@ export class RuntimeNodeApi implements NodeApi {
         followers.follow(run, 0, (events) => {
           if (events.some(({ type, phase }) => type === 'run' && isFinalPhase(phase))) finish();
         }),
-        context.onStop(() => finish(new SkeinError('NODE_STOPPING', 'the node stops'))),
+        context.onStop(() => finish(new SkeinError('NODE_STOPPING', 'the node is shutting down'))),
       );
       signal?.addEventListener('abort', aborted);
       ends.push(() => signal?.removeEventListener('abort', aborted));

@@ -99,6 +99,7 @@ export class NodeRuntime {
     });
     this.context.receiveWork = (from, message) => this.#inbox.work(from, message);
     this.context.receiveBlob = (from, message) => this.#inbox.blob(from, message);
+    this.context.nameOf = (node) => this.#nameOf(node);
     this.logs = new Logs(this.context, {
       blobs: () => this.blobs,
       read: (query, argument, strong, done) => this.read(query, argument, strong, done),
@@ -467,7 +468,7 @@ export class NodeRuntime {
     }
     if ((this.replica?.raft.lastIndex ?? 0) === 0)
       return done(
-        new SkeinError('NO_QUORUM', 'this node has no copy of the log: say it to one that votes'),
+        new SkeinError('NO_QUORUM', 'this node has no copy of the log; run the command on a voter'),
       );
     this.host.succeed(false);
     done(undefined);
@@ -537,6 +538,16 @@ export class NodeRuntime {
     this.replica?.slept(sleptMs);
     this.host.resign();
     this.worker.suspended();
+  }
+
+  #nameOf(node: NodeId | ''): string {
+    if (node === this.context.self) return this.context.init.name;
+    if (node === '') return 'an unknown node';
+    return (
+      this.discovery.node(node)?.beacon.name ??
+      this.replica?.state.nodeNames.get(node) ??
+      node.slice(-8)
+    );
   }
 
   #othersOfCell(): NodeId[] {

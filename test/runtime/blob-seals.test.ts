@@ -105,7 +105,7 @@ test('who writes to a file again and again keeps others from it, and does not ke
     5000,
     1,
   );
-  assert.match(fetch.error?.message ?? '', /is written to while it is compared/);
+  assert.match(fetch.error?.message ?? '', /keeps changing during verification/);
 });
 
 test('a list is read as it was compared, whatever happens to its file at that moment', () => {

@@ -114,7 +114,7 @@ test('what nobody has whole is never given out: the fetch fails, and says what i
   const fetch = lab.fetch(b, one.cid);
   lab.until('the end', () => fetch.ended, 2 * FIND_TIMEOUT_MS, 5);
   assert.ok(isSkeinError(fetch.error, 'BLOB_NOT_FOUND'), String(fetch.error));
-  assert.match(fetch.error.message, /of 3 parts are here/);
+  assert.match(fetch.error.message, /of 3 chunks were downloaded/);
   assert.equal(b.blobs.whole.size, 0);
 });
 

@@ -200,9 +200,9 @@ test('one that is larger than all may be together is used and not kept, and no o
   assert.ok(blobs.get(fetched.cid) !== undefined, 'it is there to be unpacked');
   on(() => one!.kept(sizeOf(packed)));
   assert.equal(blobs.get(packed.cid), undefined);
-  const why = 'and all caches on this node may take 3 MiB (--cache-quota)';
+  const why = "exceeds this node's cache quota of 3 MiB (--cache-quota)";
   assert.deepEqual(taken!.told(), [
-    `cache k-2 not found, but k-1 found on b, 4 MiB; not kept: 5 MiB, ${why}`,
+    `cache k-2 not found, but k-1 found on b, 4 MiB; not kept: 5 MiB ${why}`,
     'cache k-1 found on b, 4 MiB',
   ]);
   assert.deepEqual([...caches.blobs()], [first.cid, second.cid]);

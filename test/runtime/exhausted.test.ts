@@ -39,7 +39,7 @@ test('a module that finds one node after the other without room has failed by it
     assert.equal(judged(after(times), result), result);
   const { code, message } = judged(after(EXHAUSTED_MAX - 1), result).outcome.error!;
   assert.equal(code, 'MODULE_EXIT');
-  assert.match(message, /the disk is full: exit code 1 \(so it ended 3 times before/);
+  assert.match(message, /the disk is full: exit code 1 \(the module was already requeued 3 times/);
   const unkept = item('NODE_EXHAUSTED', 0, 'no room\n');
   assert.equal(judged(after(EXHAUSTED_MAX), unkept).outcome.error?.code, 'MODULE_OUTPUT');
 });

@@ -81,5 +81,5 @@ test('a step that calls back twice is a bug', () => {
   let again = (): void => undefined;
   run(wait((done) => (again = done)));
   again();
-  assert.throws(again, /answered once/);
+  assert.throws(again, /call back only once/);
 });

@@ -42,7 +42,7 @@ test('a blob that is beyond the room is refused before any of it is sent, and no
   assert.ok(isSkeinError(fetch.error, 'BLOB_DISK_FULL'), String(fetch.error));
   assert.match(
     fetch.error.message,
-    /no room for 40 MiB: blobs take 8 MiB here and may take 80 % of the disk, 25.6 MiB/,
+    /not enough space for 40 MiB: blobs use 8 MiB on this node, the quota is 80 % of the disk, 25.6 MiB/,
   );
   assert.ok(lab.sent(a) < 1000, 'its manifest at most');
   assert.ok(b.blobs.whole.has(old.cid));

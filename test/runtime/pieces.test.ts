@@ -242,7 +242,7 @@ test('SuspendWatch: a turn that is late by an election timeout blocks a leader, 
   assert.deepEqual(told, []);
   pause(2000);
   assert.deepEqual(told, ['blocked']);
-  assert.match(fake.notes[0]!.message, /nothing ran for/);
+  assert.match(fake.notes[0]!.message, /was blocked for/);
 });
 
 test('SuspendWatch: whoever asks first learns of a sleep, and the timer does not repeat it', () => {
@@ -289,9 +289,9 @@ test('SuspendWatch: a wall clock that is set is no sleep, whichever way', () => 
   assert.deepEqual(
     fake.notes.map(({ message }) => message),
     [
-      'the clock of this machine was set forward by 5 s, to 2026-01-01 00:00:05 UTC: nothing is stopped for that',
-      'the clock of this machine was set forward by 7 d, to 2026-01-09 00:00:02 UTC: nothing is stopped for that',
-      'the clock of this machine was set back by 8 d, to 2025-12-31 23:00:03 UTC: nothing is stopped for that',
+      'the system clock was set forward by 5 s, to 2026-01-01 00:00:05 UTC; running modules are not affected',
+      'the system clock was set forward by 7 d, to 2026-01-09 00:00:02 UTC; running modules are not affected',
+      'the system clock was set back by 8 d, to 2025-12-31 23:00:03 UTC; running modules are not affected',
     ],
   );
 });

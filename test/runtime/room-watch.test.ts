@@ -45,7 +45,7 @@ test('with little room no modules are taken until there is twice as much, and wh
   assert.deepEqual(fixture.with(65 * MIB), []);
   assert.deepEqual(fixture.with(3 * MIB), ['closed', 'free']);
   assert.deepEqual(fixture.said, [
-    'its disk is full (3 MiB free): it takes no modules until there is room',
+    'its disk is full (3 MiB free): it accepts no modules until space is freed',
   ]);
   assert.deepEqual(fixture.with(100 * MIB), []);
   assert.deepEqual(fixture.with(200 * MIB), ['open']);
@@ -65,7 +65,7 @@ test('whoever has most on the disk ends when the log waits for room, one at a ti
   fixture.logWaits = true;
   const told = fixture.with(0, 4000);
   assert.deepEqual(told, ['end', 'end']);
-  assert.match(fixture.said[0] ?? '', /its log waits for room/);
+  assert.match(fixture.said[0] ?? '', /writes to its Raft log are blocked/);
   fixture.logWaits = false;
   assert.deepEqual(fixture.with(0, 4000), []);
 });

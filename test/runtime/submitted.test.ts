@@ -203,7 +203,7 @@ test('a bundle that nobody has, or that is not as long as it is said to be, is r
   const wrong = lab.submitAt(lab.leader, calling(lab.put(lab.leader, bytes), 5));
   lab.until('an answer', () => wrong.ended, 10_000, 1);
   assert.ok(isSkeinError(wrong.error, 'PIPELINE_INVALID'), String(wrong.error));
-  assert.match(wrong.error.message, /^the bundle of steps\.ts: it is said to have 5 bytes/);
+  assert.match(wrong.error.message, /^the bundle of steps\.ts: the declared size is 5 bytes/);
 });
 
 test('all copies are lost while it runs: the module waits for it, and goes on when it is put again', () => {

@@ -53,7 +53,7 @@ test('a machine that fails what others execute gets little, and all nodes say wh
     );
     assert.match(
       told[0]!.text,
-      /^modules fail there that others execute, one after the other \(\d+ modules of pipeline\): it gets no more of them for \d+ s$/,
+      /^modules keep failing on this node but succeed on others \(\d+ modules of pipeline\): it gets no modules of these pipelines for \d+ s$/,
     );
   }
   const run = await within(cluster, api.run(runId));
@@ -65,7 +65,7 @@ test('a machine that fails what others execute gets little, and all nodes say wh
   );
   assert.match(
     nodes.find(({ nodeId }) => nodeId === broken.id)!.text,
-    /^has capacity .*; modules fail there that others execute/,
+    /^has capacity .*; modules keep failing on this node/,
   );
   assert.equal((await within(cluster, api.wait(runId))).phase, 'succeeded');
   const executed = [...cluster.ledger.records()].filter(({ node }) => node === broken.id).length;

@@ -143,7 +143,7 @@ export class Blobs implements LocalBlobs {
   start(): void {
     for (const blob of this.#store.list()) this.#keepInMind(blob);
     this.#context.onStop(() =>
-      this.#wishes.endAll(new SkeinError('NODE_STOPPING', 'the node stops')),
+      this.#wishes.endAll(new SkeinError('NODE_STOPPING', 'the node is shutting down')),
     );
   }
 
@@ -377,13 +377,18 @@ export class Blobs implements LocalBlobs {
       else if (this.isVerifying(cid)) this.verify(cid, (_fits, error) => again(error));
       else if (seal === 'whole') done(true);
       else if (looks === COMPARED_MAX)
-        done(false, new Error('it is written to while it is compared, or its disk keeps no times'));
+        done(
+          false,
+          new Error(
+            'the file keeps changing during verification, or its file system does not record modification times',
+          ),
+        );
       else {
         if (seal === 'broken')
           this.#context.note(
             'warn',
             'blob-written',
-            `somebody wrote to the file of ${cid}: it is checked before it is used`,
+            `the file of blob ${cid} was modified on disk; verifying it before use`,
             { cid },
           );
         this.#compare(cid, (error) =>
@@ -424,7 +429,7 @@ export class Blobs implements LocalBlobs {
       return done(
         new SkeinError(
           'BLOB_INVALID',
-          `${cid} has ${blob.size} bytes, a list of files has at most ${TREE_BYTES_MAX}`,
+          `${cid} is too large to be a file list: ${blob.size} bytes, and the limit is ${TREE_BYTES_MAX}`,
         ),
       );
     this.#verifier.read(blob, (error, bytes) => {
@@ -432,7 +437,10 @@ export class Blobs implements LocalBlobs {
       this.verify(cid, (_fits, failure) =>
         done(
           failure ??
-            new SkeinError('BLOB_NOT_FOUND', `${cid} on this node was damaged and is removed`),
+            new SkeinError(
+              'BLOB_NOT_FOUND',
+              `${cid} was corrupt on this node and has been removed`,
+            ),
         ),
       );
     });
@@ -473,7 +481,7 @@ export class Blobs implements LocalBlobs {
       this.#context.note(
         'error',
         'blob-damaged',
-        `${cid} on this disk is not what it was: removed`,
+        `removed blob ${cid} because its content on disk does not match its CID`,
         { cid },
       );
       this.discard(now, () => tell(false));
@@ -497,7 +505,7 @@ export class Blobs implements LocalBlobs {
         this.#context.note(
           'error',
           'pinned-lost',
-          `${cid} was pinned here and is gone: ${error.message}`,
+          `pinned blob ${cid} was lost and could not be fetched again: ${error.message}`,
           { cid },
         );
     };
@@ -575,7 +583,7 @@ export class Blobs implements LocalBlobs {
     this.#context.note(
       'warn',
       'blob-doubted',
-      `${from} got bytes of ${cid} from here that do not fit: the copy is checked`,
+      `${this.#context.nameOf(from)} received corrupt data for blob ${cid} from this node; verifying the local copy`,
       { cid, from },
     );
     this.verify(cid, () => undefined);

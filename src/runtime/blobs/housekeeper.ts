@@ -154,7 +154,7 @@ export class Housekeeper {
     if (this.#missing(bytes, written) <= 0) return undefined;
     let cause = report instanceof Error ? report : undefined;
     if (!(report instanceof Error) && report.enough)
-      cause = new Error('what was freed was taken at once');
+      cause = new Error('the freed space was used again immediately');
     const error = this.#noRoom(bytes + written, cause);
     this.#refused = { bytes, until: this.#init.context.now() + NO_ROOM_MS, error };
     return error;
@@ -192,11 +192,11 @@ export class Housekeeper {
         : `${Math.round(quota.share * 100)} % of the disk, ${sizeText(quotaBytes)}`;
     const why =
       cause === undefined
-        ? 'what is here is needed by runs that live, pinned, or was used a moment ago'
+        ? 'the remaining blobs are pinned, recently used or needed by unfinished runs'
         : cause.message;
     return new SkeinError(
       'BLOB_DISK_FULL',
-      `there is no room for ${sizeText(bytes)}: blobs take ${sizeText(blobs.bytes)} here and may take ${limit}; ${sizeText(Math.max(0, freeBytes))} of the disk are free for them. Nothing more was removed: ${why}`,
+      `not enough space for ${sizeText(bytes)}: blobs use ${sizeText(blobs.bytes)} on this node, the quota is ${limit}, and ${sizeText(Math.max(0, freeBytes))} of disk space is available. No more could be evicted: ${why}`,
       {},
       { cause },
     );
@@ -287,7 +287,7 @@ export class Housekeeper {
       context.note(
         'info',
         'blobs-removed',
-        `${done.removed.length} blobs and ${done.parts} parts that nobody needs were removed: ${sizeText(done.bytes)}`,
+        `removed ${done.removed.length} unused blobs and ${done.parts} partial downloads, freeing ${sizeText(done.bytes)}`,
       );
     return done;
   }

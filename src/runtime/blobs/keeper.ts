@@ -173,7 +173,7 @@ export class Keeper {
     this.#context.note(
       'warn',
       'copy-not-made',
-      `no copy of ${cid} was made here: ${error?.message ?? 'it is empty'}`,
+      `could not store a copy of ${cid} on this node: ${error?.message ?? 'it is empty'}`,
       { cid },
     );
     const full =

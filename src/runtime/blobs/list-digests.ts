@@ -41,7 +41,7 @@ export function reportList(
         values: {},
         error: {
           code: 'NODE_EXHAUSTED',
-          message: `the list of output ${output} could not be read: ${error.message}`,
+          message: `the file list of output ${output} could not be read: ${error.message}`,
         },
       });
     });

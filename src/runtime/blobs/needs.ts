@@ -65,7 +65,7 @@ export function answerNeeds(
   ) {
     return new SkeinError(
       'REQUEST_INVALID',
-      `what is needed of blobs is asked with at most ${NEEDS_ASKED_MAX} names`,
+      `a blobNeeds query must be a list of at most ${NEEDS_ASKED_MAX} CIDs`,
     );
   }
   const index = indexOf(state);
@@ -202,7 +202,7 @@ export function joined(a: Need | undefined, b: Need): Need {
  * @throws SkeinError FRAME_INVALID if the response is malformed or does not match `cids`.
  */
 export function readNeeds(cids: readonly Cid[], answer: Json): NeedsAnswer {
-  const wrong = new SkeinError('FRAME_INVALID', 'the answer about needed blobs cannot be read');
+  const wrong = new SkeinError('FRAME_INVALID', 'the response to a blobNeeds query is malformed');
   const { cell, founded, now, leaptMs, needs } = (answer ?? {}) as Readonly<
     Record<string, Json | undefined>
   >;

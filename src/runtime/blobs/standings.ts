@@ -60,7 +60,7 @@ export function* standingsOf(init: StandingsInit): Flow<readonly Standing[] | Er
     needs.set(cid, joined(needs.get(cid), { live: true, finishedAt: 0, tree }));
   for (const cid of lost) {
     const need = needs.get(cid);
-    if (need?.tree === true && need.live) return listGone(blobs, cid, 'it was damaged');
+    if (need?.tree === true && need.live) return listGone(blobs, cid, 'it was corrupt');
     blobs.lost.delete(cid);
   }
   const pinned = yield* readTrees(init, list, needs);
@@ -89,7 +89,7 @@ function* askNeeds(
     if (answer instanceof Error)
       return new SkeinError(
         'NO_LEADER',
-        `which blobs are needed could not be asked (${answer.message}), so none is removed`,
+        `no blobs were removed, because the leader could not be asked which ones are in use (${answer.message})`,
         {},
         { cause: answer },
       );
@@ -98,7 +98,7 @@ function* askNeeds(
     if (last !== undefined && told.cell !== last.cell)
       return new SkeinError(
         'NO_LEADER',
-        'this node went to another cell while it asked which blobs are needed, so none is removed',
+        'no blobs were removed, because this node joined another cell while checking which ones are in use',
       );
     const ahead = aheadOf(told, context.ports.clock.wall());
     for (const [cid, need] of told.needs)
@@ -155,7 +155,7 @@ function listGone(blobs: Blobs, cid: Cid, why: string): SkeinError {
   blobs.fetch(cid, (error) => void (error !== undefined && blobs.lost.delete(cid)), {
     urgency: 'background',
   });
-  return new SkeinError('BLOB_STORE_FAILED', `the list of files ${cid} could not be read: ${why}`, {
+  return new SkeinError('BLOB_STORE_FAILED', `the file list ${cid} could not be read: ${why}`, {
     cid,
   });
 }

@@ -69,7 +69,10 @@ function gather(context: NodeContext, blobs: Blobs, { ref, code }: Brought, done
     done(
       size === ref.size
         ? undefined
-        : new SkeinError(code, `it is said to have ${ref.size} bytes, and ${ref.cid} has ${size}`),
+        : new SkeinError(
+            code,
+            `the declared size is ${ref.size} bytes, but ${ref.cid} has ${size}`,
+          ),
     );
   });
 }

@@ -83,7 +83,7 @@ export class Caches {
    */
   keep(entry: CacheEntry): string {
     if (entry.size > this.#quotaBytes)
-      return `not kept: ${sizeText(entry.size)}, and all caches on this node may take ${sizeText(this.#quotaBytes)} (--cache-quota)`;
+      return `not kept: ${sizeText(entry.size)} exceeds this node's cache quota of ${sizeText(this.#quotaBytes)} (--cache-quota)`;
     this.#table.set(entry);
     const own = this.#own();
     // Two keys may refer to the same blob.

@@ -98,7 +98,7 @@ export class Gateway {
         done(
           new SkeinError(
             'REQUEST_TOO_LARGE',
-            `the run takes ${bytes.length} bytes, at most ${RUN_BYTES_MAX} are allowed`,
+            `the run is too large: ${bytes.length} bytes, and the limit is ${RUN_BYTES_MAX}`,
           ),
         );
         return;
@@ -274,7 +274,10 @@ export class Gateway {
     }
     if (this.#attempts.size >= REQUESTS_MAX) {
       attempt.fail(
-        new SkeinError('LIMIT_EXCEEDED', `${REQUESTS_MAX} requests are under way on this node`),
+        new SkeinError(
+          'LIMIT_EXCEEDED',
+          `too many requests are in progress on this node (the limit is ${REQUESTS_MAX}); try again later`,
+        ),
       );
       return;
     }
@@ -319,11 +322,11 @@ export class Gateway {
     if (this.#hooks.stalled())
       return new SkeinError(
         'NO_QUORUM',
-        'the majority of the voters cannot be reached, so nothing can be recorded now; retry with the same request key',
+        'no quorum: a majority of the voters is unreachable, so writes cannot be committed; retry with the same request key',
       );
     return new SkeinError(
       'NO_LEADER',
-      'no leader answered in time; whether the request was recorded is unknown until it is retried with the same request key',
+      'no leader responded in time, so the request may or may not have been recorded; retry with the same request key',
     );
   }
 
@@ -371,12 +374,12 @@ function giveRead(value: Json | SkeinError, done: GatewayDone<Json>): void {
 function otherCell(): SkeinError {
   return new SkeinError(
     'CELL_CLOSED',
-    'this node is in another cell now, where runs have other numbers',
+    'this node joined another cell during the request; try again',
   );
 }
 
 function stopping(): SkeinError {
-  return new SkeinError('NODE_STOPPING', 'the node stops');
+  return new SkeinError('NODE_STOPPING', 'the node is shutting down');
 }
 
 /**
@@ -389,11 +392,14 @@ function jsonOf(bytes: Uint8Array): Json {
   } catch (error) {
     throw new SkeinError(
       'FRAME_INVALID',
-      `the answer to a read is not JSON: ${error instanceof Error ? error.message : String(error)}`,
+      `the response to a read is not valid JSON: ${error instanceof Error ? error.message : String(error)}`,
     );
   }
 }
 
 function unexpected(reply: Reply | undefined): SkeinError {
-  return new SkeinError('REQUEST_INVALID', `the leader answered with ${reply?.type ?? 'nothing'}`);
+  return new SkeinError(
+    'REQUEST_INVALID',
+    `unexpected reply from the leader: ${reply?.type ?? 'nothing'}`,
+  );
 }

@@ -12,7 +12,7 @@ import { comparableSpec, type Comparable } from './spec-bytes.ts';
 export const keyUsed: Extract<Reply, { type: 'error' }> = {
   type: 'error',
   code: 'REQUEST_KEY_USED',
-  message: 'this request key was used for another run: give each run a key of its own',
+  message: 'this request key was already used for a different run; use a unique key for each run',
 };
 
 /**

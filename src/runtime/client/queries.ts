@@ -116,7 +116,8 @@ function* keptSpec(
   if (!summary) return spec;
   const whole = source === null ? undefined : yield* state.hooks.decodeSubmit(source, slice);
   return (
-    whole ?? new SkeinError('RUN_SPEC_GONE', `what run ${shortId} was made of is not kept any more`)
+    whole ??
+    new SkeinError('RUN_SPEC_GONE', `the specification of run ${shortId} is no longer retained`)
   );
 }
 
@@ -134,7 +135,10 @@ function placedClaims(state: CellState, argument: Json): Json | SkeinError {
   const isClaim = (one: unknown): one is CarriedClaim =>
     typeof (one as CarriedClaim | null)?.runId === 'string';
   if (typeof node !== 'string' || !Array.isArray(claims))
-    return new SkeinError('REQUEST_INVALID', 'claims are placed for a node, and are a list');
+    return new SkeinError(
+      'REQUEST_INVALID',
+      'a placeClaims query requires a node and a list of claims',
+    );
   return plain(placeClaims(state, node as NodeId, (claims as unknown[]).filter(isClaim)));
 }
 
@@ -174,7 +178,7 @@ function answerAtOnce(
     case 'nodeWork':
       return typeof argument === 'string'
         ? plain(nodeWork(state, argument))
-        : new SkeinError('REQUEST_INVALID', 'the work of a node is asked for with its id');
+        : new SkeinError('REQUEST_INVALID', 'a nodeWork query requires a node ID');
     case 'rows': {
       const rows = listRows(state, argument);
       return rows instanceof SkeinError ? rows : plain(rows);
@@ -182,7 +186,7 @@ function answerAtOnce(
     case 'acceptedWrites':
       return typeof argument === 'string'
         ? acceptedWrites(state, argument)
-        : new SkeinError('REQUEST_INVALID', 'writes are looked up by a prefix of their id');
+        : new SkeinError('REQUEST_INVALID', 'an acceptedWrites query requires a write ID prefix');
     case 'queue':
       return plain(queueView(state, context().now ?? 0));
     case 'blobNeeds': {
@@ -209,7 +213,10 @@ function answerAtOnce(
 
 function runsListed(state: CellState, argument: Json): Json | SkeinError {
   if (argument === null || typeof argument !== 'object')
-    return new SkeinError('REQUEST_INVALID', 'runs are asked for with a limit and a phase');
+    return new SkeinError(
+      'REQUEST_INVALID',
+      'a runs query requires an object with a limit and a phase',
+    );
   const { limit, phase, list } = argument as {
     limit?: number;
     phase?: RunPhase | '';
@@ -266,7 +273,7 @@ function withRun<Answer>(
 
 function unknownRun(state: CellState, argument: Json): SkeinError {
   if (typeof argument === 'string' && isLatest(argument))
-    return new SkeinError('RUN_NOT_FOUND', 'there is no run yet, so none is the latest');
+    return new SkeinError('RUN_NOT_FOUND', 'there is no latest run, because there are no runs yet');
   // A full ID cannot be a prefix of a short ID, so skip the scan. This is common: a follower's
   // clients look up every run that it has not applied yet.
   const begun =

@@ -86,7 +86,7 @@ export class Reads {
       context,
       (slice) => answerInSlices(state, queryContext, query, argument, slice),
       (value) => done({ index, value }),
-      () => done({ index, value: new SkeinError('NODE_STOPPING', 'the node stops') }),
+      () => done({ index, value: new SkeinError('NODE_STOPPING', 'the node is shutting down') }),
     );
   }
 }

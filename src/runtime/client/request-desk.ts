@@ -220,7 +220,7 @@ export const tooOld: Reply = {
   type: 'error',
   code: 'VERSION_MISMATCH',
   message:
-    'not all nodes of the cluster are known to understand this: that is settled some seconds after its start, or when the last one is updated',
+    'not all nodes are known to support this request; upgrade all nodes, or wait a few seconds if the cluster has just started',
 };
 
 /**

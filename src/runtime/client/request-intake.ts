@@ -74,7 +74,7 @@ export class RequestIntake {
     const isUnpaced = bytes.length === UNPACED_SLICE_BYTES;
     if (!isUnpaced || parts <= UNPACED_SLICES_MAX)
       return request.type === 'adopt' ? chunkRefusal((parts - 1) * bytes.length, level) : undefined;
-    const cause = `node ${from.slice(-8)} runs a version of Skein that cannot send a run of more than 16 MiB; upgrade that node`;
+    const cause = `node ${this.#context.nameOf(from)} runs a version of Skein that cannot send a run of more than 16 MiB; upgrade that node`;
     if (request.type !== 'adopt')
       return {
         type: 'error',
@@ -98,12 +98,12 @@ export function chunkRefusal(
     return {
       type: 'error',
       code: 'REQUEST_TOO_LARGE',
-      message: `it takes more than the limit of ${sizeText(MERGE_CHUNK_BYTES_MAX)}; cancel it if it is live, and remove it with \`skein runs rm\``,
+      message: `the run exceeds the limit of ${sizeText(MERGE_CHUNK_BYTES_MAX)}; cancel it if it has not finished, and remove it with \`skein runs rm\``,
     };
   if (bytes <= RUN_BYTES_MAX || level >= LARGE_MERGE_LEVEL) return undefined;
   return {
     type: 'error',
     code: 'VERSION_MISMATCH',
-    message: `it takes more than ${sizeText(RUN_BYTES_MAX)}, which older versions of Skein cannot import; upgrade all nodes of the merge target`,
+    message: `the run is larger than ${sizeText(RUN_BYTES_MAX)}, which older versions of Skein cannot import; upgrade all nodes of the merge target`,
   };
 }

@@ -257,7 +257,7 @@ export class CellFinder {
     this.#context.note(
       'info',
       'cell-joining',
-      `found cell ${sighting.id.slice(0, 8)}, led by ${sighting.leader.slice(-8)}`,
+      `joining the cluster led by ${this.#context.nameOf(sighting.leader)}`,
       { cell: sighting.id },
     );
     this.adopt(sighting.id);
@@ -290,7 +290,7 @@ export class CellFinder {
     this.#context.note(
       'info',
       'cell-closing',
-      `cell ${replica.cell.slice(0, 8)} has no runs and gives way to ${other.id.slice(0, 8)}`,
+      `found another cluster, led by ${this.#context.nameOf(other.leader)}; this one has no runs, so its nodes will join that one`,
       { senior: other.id },
     );
     leader.command([{ type: 'close', now: leader.stamp(), senior: other.id }], () => {
@@ -318,7 +318,7 @@ export class CellFinder {
       this.#context.note(
         'warn',
         'member-removed',
-        'this disk was evicted from the cell and joins again as a new member',
+        'the leader removed this node from the Raft configuration; rejoining as a new member',
       );
       this.#transit.leave(this.#cell, () => this.followLeader());
     } else if (code === 'CELL_CLOSED') {
@@ -508,9 +508,9 @@ export class CellFinder {
     if (now - this.#otherSeenSince < (replica === undefined ? electionMs : ABANDON_AFTER_MS))
       return;
     this.#context.note(
-      'info',
+      'debug',
       'cell-abandoned',
-      `nobody leads cell ${this.#cell.slice(0, 8)}; going over to ${other.id.slice(0, 8)}`,
+      `cell ${this.#cell.slice(0, 8)} has no leader; switching to cell ${other.id.slice(0, 8)}`,
     );
     // The other cell is this one's successor, so running executions continue for it.
     if (replica === undefined && other.former?.some(({ id }) => id === this.#cell) === true) {

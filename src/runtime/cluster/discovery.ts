@@ -166,7 +166,7 @@ export class Discovery {
           this.#context.note(
             'error',
             'beacon-too-large',
-            `${error.message}: others cannot find this node; give it fewer labels and tools`,
+            `${error.message}: other nodes cannot discover this node; configure fewer labels and tools`,
           );
         this.#tooLarge ||= addressesMax === 2;
       }
@@ -218,7 +218,7 @@ export class Discovery {
       this.#context.note(
         'warn',
         'frame-dropped',
-        `a beacon from ${from} could not be read: ${error.message}`,
+        `dropped a malformed beacon from ${this.#context.nameOf(from)}: ${error.message}`,
         { from },
       );
       return;

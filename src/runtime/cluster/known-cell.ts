@@ -39,7 +39,7 @@ export class KnownCell {
         this.#context.note(
           'info',
           'cell-missed',
-          `looks for cell ${this.#stored.slice(0, 8)}, for which this node worked; founds one of its own when nobody answers for ${this.#context.timing.stalledMs / 1000} s`,
+          `searching for the cluster that this node belonged to; starting a new one if no node responds within ${this.#context.timing.stalledMs / 1000} s`,
           { cell: this.#stored },
         );
     }

@@ -89,7 +89,7 @@ export class Leaver {
             this.#context.note(
               'warn',
               'copies-not-handed-over',
-              `this node leaves with the only copies of what ${this.#lastCopies === 1 ? 'one module' : `${this.#lastCopies} modules`} left: no other node could take them in time`,
+              `this node is leaving with the only copies of the artifacts of ${this.#lastCopies === 1 ? 'one module' : `${this.#lastCopies} modules`}: no other node could copy them in time`,
               { modules: this.#lastCopies },
             );
           done();

@@ -68,7 +68,7 @@ export class Merge {
     this.#context.note(
       obstacle === 'waiting' || obstacle === 'unreachable' ? 'warn' : 'error',
       'merge-blocked',
-      `the merge of cell ${from.slice(0, 8)} into ${into.slice(0, 8)} makes no progress: ${detail}`,
+      `the merge with the other side of the partition makes no progress: ${detail}`,
       { from, into, obstacle },
     );
   }

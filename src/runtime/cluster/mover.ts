@@ -101,7 +101,7 @@ export class Mover {
     this.#context.note(
       'info',
       'cell-moving',
-      `cell ${replica.cell.slice(0, 8)} moves into ${senior.id.slice(0, 8)} with its ${state.runs.size} runs`,
+      `merging this side's ${state.runs.size} runs into the cluster led by ${this.#context.nameOf(senior.leader)}`,
       { senior: senior.id },
     );
     run(this.#move(leader, replica, senior), {
@@ -181,7 +181,7 @@ export class Mover {
       this.#context.note(
         'warn',
         'cell-not-moved',
-        `the merge into cell ${to.slice(0, 8)} is interrupted: this cell continues by itself until the next attempt`,
+        `the merge into the cluster led by ${this.#context.nameOf(senior.leader)} was interrupted; this side continues on its own until the next attempt`,
       );
       return false;
     }

@@ -81,7 +81,7 @@ export class SuspendWatch {
       this.#context.note(
         'warn',
         'suspended',
-        `this machine slept for ${Math.round(sleptMs)} ms: leases are void, this node does not lead until it is elected again`,
+        `this node was suspended for ${Math.round(sleptMs)} ms; its leases have expired, and it steps down if it was the leader`,
         { sleptMs },
       );
       this.#hooks.suspended(sleptMs);
@@ -89,7 +89,7 @@ export class SuspendWatch {
       this.#context.note(
         'warn',
         'blocked',
-        `nothing ran for ${Math.round(lateMs)} ms: this node does not lead until it is elected again`,
+        `this node's process was blocked for ${Math.round(lateMs)} ms; it steps down if it was the leader`,
         { lateMs },
       );
       this.#hooks.blocked();
@@ -100,7 +100,7 @@ export class SuspendWatch {
     this.#context.note(
       'info',
       'clock-set',
-      `the clock of this machine was set ${byMs > 0 ? 'forward' : 'back'} by ${span(Math.abs(byMs))}, to ${wallText(wall)}: nothing is stopped for that`,
+      `the system clock was set ${byMs > 0 ? 'forward' : 'back'} by ${span(Math.abs(byMs))}, to ${wallText(wall)}; running modules are not affected`,
       { byMs },
     );
     this.#hooks.clockSet(byMs);

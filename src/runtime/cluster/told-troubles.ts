@@ -27,13 +27,15 @@ function failingTrouble(
   const which = listed(
     Array.from(failures, ([pipeline, count]) => `${counted(count, 'module')} of ${pipeline}`),
   );
-  const what = isWhole ? 'it gets no modules' : 'it gets no more of them';
+  const what = isWhole ? 'it gets no modules' : 'it gets no modules of these pipelines';
   const next =
-    until > now ? `${what} for ${span(until - now + 999)}` : 'it is tried with one at a time';
+    until > now
+      ? `${what} for ${span(until - now + 999)}`
+      : 'it is being retested with one module at a time';
   return {
     node: nodeId,
     code: 'failing',
-    text: `modules fail there that others execute, one after the other (${which}): ${next}`.slice(
+    text: `modules keep failing on this node but succeed on others (${which}): ${next}`.slice(
       0,
       TROUBLE_TEXT_LENGTH_MAX,
     ),

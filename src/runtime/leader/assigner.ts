@@ -140,7 +140,7 @@ export class Assigner {
     if (inputBytes > INPUT_BYTES_MAX) {
       this.#init.refused(
         item,
-        `what its needs left takes ${inputBytes} bytes together to tell of, at most ${INPUT_BYTES_MAX} can be handed to one module`,
+        `the output values and file references of its dependencies total ${inputBytes} bytes; the limit for one module is ${INPUT_BYTES_MAX}`,
       );
       return;
     }

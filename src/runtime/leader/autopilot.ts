@@ -60,10 +60,16 @@ export class Autopilot {
    */
   alarm(member: MemberId, reason: string): void {
     this.#evicted.add(member);
-    this.#context.note('error', 'member-evicted', `${member} is evicted: ${reason}`, {
-      member,
-      reason,
-    });
+    const name = this.#context.nameOf(nodeOfMember(member));
+    this.#context.note(
+      'error',
+      'member-evicted',
+      `removing ${name} from the Raft configuration: ${this.#withNames(reason)}`,
+      {
+        member,
+        reason,
+      },
+    );
   }
 
   /** Transfers leadership to an up-to-date voter, because this node is too slow. */
@@ -84,7 +90,7 @@ export class Autopilot {
     this.#context.note(
       'warn',
       'leader-lagging',
-      `this node has been too slow for seconds: ${best.member} is asked to lead`,
+      `this node has been overloaded for several seconds; transferring leadership to ${this.#context.nameOf(nodeOfMember(best.member))}`,
       { target: best.member },
     );
     this.#replica.transfer(best.member);
@@ -178,7 +184,8 @@ export class Autopilot {
       options: { electionMs, voterDeadMs, memberForgottenMs },
     });
     if (decision === undefined) return;
-    this.#context.note('info', 'membership', decision.why, { ...decision });
+    const why = this.#withNames(decision.why, members);
+    this.#context.note('info', 'membership', why, { ...decision });
     if (decision.type === 'transfer') this.#replica.transfer(decision.target);
     else this.#replica.changeConfig(decision.voters, decision.standbys, decision.removed);
   }
@@ -231,6 +238,16 @@ export class Autopilot {
       });
     }
     return members;
+  }
+
+  /** Replaces the member IDs in a log line with node names. */
+  #withNames(text: string, candidates: readonly AutopilotMember[] = []): string {
+    const { removed } = this.#replica.config;
+    const members = [...this.#configured(), ...removed, ...candidates.map(({ member }) => member)];
+    return members.reduce(
+      (named, member) => named.replaceAll(member, () => this.#context.nameOf(nodeOfMember(member))),
+      text,
+    );
   }
 
   #configured(): Set<MemberId> {

@@ -42,7 +42,7 @@ export class CellLevel {
         this.#context.note(
           'info',
           'level-raised',
-          `all members understand level ${level}: versions before Skein ${init.version} cannot read this log any more`,
+          `all members support protocol level ${level}; the Raft log can no longer be read by versions before Skein ${init.version}`,
           { level },
         );
     });
@@ -80,7 +80,7 @@ export class CellLevel {
       this.#context.note(
         'warn',
         'node-too-old',
-        `${name} runs an older Skein${version === '' ? '' : ` (${version})`} than the cluster: it executes modules, but is no member and keeps no copy of the log. Install Skein ${init.version} there`,
+        `${name} runs an older Skein${version === '' ? '' : ` (${version})`} than the cluster: it runs modules, but cannot vote or store the log. Upgrade it to Skein ${init.version}`,
         { node },
       );
     }

@@ -37,5 +37,5 @@ export function isMajority({ agreeing, asked }: PolledClock): boolean {
 
 /** Returns the condition text for a node whose clock differs from the other nodes' clocks. */
 export function clockDiffers(own: number, others: number, agreeing: number, asked: number): string {
-  return `the clock of this machine shows ${wallText(Math.max(0, own))}, and ${agreeing} of ${asked} nodes show ${wallText(others)}: ${2 * agreeing > asked ? 'set it, by NTP for example' : 'one of them is wrong'}`;
+  return `this node's clock shows ${wallText(Math.max(0, own))}, but ${agreeing} of ${asked} nodes show ${wallText(others)}: ${2 * agreeing > asked ? 'correct it, for example with NTP' : 'one of the clocks is wrong'}`;
 }

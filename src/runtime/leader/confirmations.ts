@@ -4,6 +4,7 @@
  * finish until a holder confirms them, so requests are sent immediately instead of on the next
  * tick.
  */
+import { moduleName } from '../../core/cell/state/accessors.ts';
 import { isRecorded, itemOf, presentHolders } from '../../core/cell/state/copies.ts';
 import { blobsOfOutcome } from '../../core/cell/spec/files.ts';
 import type { CellState, ModuleRecord } from '../../core/cell/state/state.ts';
@@ -138,7 +139,7 @@ export class Confirmations {
     context.note(
       'warn',
       'copy-lost',
-      `${node} does not ${end === 'missing' ? 'have' : 'say that it has'} the files of module ${module.index} of run ${module.run.shortId} any more`,
+      `${context.nameOf(node)} ${end === 'missing' ? 'no longer has' : 'did not confirm that it has'} the artifacts of module ${moduleName(module)} of run ${module.run.shortId}`,
       { node },
     );
     this.#changes.push({ ...itemOf(module), node, on: false });

@@ -6,7 +6,7 @@
  * The target of a copy depends only on the module and the available nodes, so a new leader chooses
  * the same one. Anything that the log does not record is discovered by querying nodes.
  */
-import { specOf } from '../../core/cell/state/accessors.ts';
+import { moduleName, specOf } from '../../core/cell/state/accessors.ts';
 import {
   areFilesMissed,
   areFilesWanted,
@@ -487,7 +487,7 @@ export class Copies {
       context.note(
         'warn',
         'copy-lost',
-        `${node} does not have the files of module ${module.index} of run ${module.run.shortId} any more`,
+        `${context.nameOf(node)} no longer has the artifacts of module ${moduleName(module)} of run ${module.run.shortId}`,
         { node },
       );
       this.#changes.push({ ...itemOf(module), node, on: false });

@@ -23,7 +23,7 @@ export function judged(state: CellState, item: ResultItem): ResultItem {
     ({ code, fence }) => code === 'NODE_EXHAUSTED' && fence !== item.fence,
   );
   if (before === undefined || before.length + 1 < EXHAUSTED_MAX) return item;
-  const message = `${outcome.error.message} (so it ended ${before.length} times before, and was handed back)`;
+  const message = `${outcome.error.message} (the module was already requeued ${before.length} times for this reason)`;
   // Use the code that the module would get if its command had failed, or if its outputs could not
   // be stored.
   const code = outcome.exitCode === 0 ? 'MODULE_OUTPUT' : 'MODULE_EXIT';

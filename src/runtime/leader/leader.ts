@@ -286,7 +286,7 @@ export class Leader {
           return this.#context.note(
             'error',
             'message-dropped',
-            `${from} sent a result of a claim that another node has`,
+            `dropped a result from ${this.#context.nameOf(from)} for a module that is assigned to another node`,
             { from },
           );
         this.#copies.checkpoints.ended(message.items, this.sessions.ofNode(from)?.slots === 0);
@@ -311,7 +311,7 @@ export class Leader {
         this.#context.note(
           'warn',
           'message-dropped',
-          `a ${message.type} message from ${from} is not for a leader`,
+          `dropped a ${message.type} message from ${this.#context.nameOf(from)}, because the leader does not handle that type`,
           { from },
         );
     }

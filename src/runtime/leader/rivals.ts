@@ -1,6 +1,7 @@
 /**
- * Ends the wait for cells that may have executed what this one has, too (`core/cell/rules/diverged-cells.ts`). When nobody can lead such a cell
- * any more its last executions live on for as long as an unanswered node goes on; that time counts from when this leader saw it.
+ * Ends the wait for diverged cells, which may be running the same modules as this one
+ * (`core/cell/rules/diverged-cells.ts`). Once such a cell can no longer have a leader, its
+ * executions continue for at most one session TTL, counted from when this leader noticed.
  */
 import { isSilent } from '../../core/cell/rules/diverged-cells.ts';
 import type { Rival } from '../../core/cell/state/lineage-state.ts';
@@ -63,7 +64,7 @@ export class Rivals {
       this.#context.note(
         isOff ? 'info' : 'warn',
         isOff ? 'node-fenced' : 'node-not-fenced',
-        `${name} ${isOff ? 'is off' : 'may be on'}, says the fence command${said === '' ? '' : `: ${said}`}`,
+        `the fence command ${isOff ? 'confirmed' : 'could not confirm'} that ${name} is off${said === '' ? '' : `: ${said}`}`,
         { node: nodeId },
       );
       if (!isOff) return;

@@ -126,7 +126,7 @@ export class SessionOpenings {
         context.note(
           'error',
           'vouched-node-alive',
-          `${name} is there, though ${by} said that it was off: look whether something was done twice`,
+          `${name} is running, although ${by} confirmed that it was off; check whether an exclusive module ran twice`,
           { node: from, by },
         );
     }

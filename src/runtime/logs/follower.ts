@@ -72,7 +72,8 @@ export class LogFollower {
   /** Calls back once, asynchronously, with the next event, or with no arguments after the end. */
   next(done: Next): void {
     const { context } = this.#init;
-    const stopping = (): void => this.#fail(new SkeinError('NODE_STOPPING', 'the node stops'));
+    const stopping = (): void =>
+      this.#fail(new SkeinError('NODE_STOPPING', 'the node is shutting down'));
     this.#next = done;
     if (context.stopped) return stopping();
     // Timers and requests are dropped when the node stops, so the waiting consumer must be
@@ -121,7 +122,7 @@ export class LogFollower {
     this.#init.look((error, logs) => {
       if (this.#next === undefined) return;
       if (error !== undefined || logs === undefined)
-        return this.#fail(error ?? new Error('no answer'));
+        return this.#fail(error ?? new Error('the query for the module log returned no result'));
       this.#looked(logs);
     });
   }
@@ -290,7 +291,7 @@ export class LogFollower {
     this.#init.readBlob(log, place.from, place.length, (error, bytes) => {
       if (this.#next === undefined) return;
       if (error !== undefined || bytes === undefined || bytes.byteLength === 0)
-        return this.#fail(error ?? new Error(`${log.cid} ends too soon`));
+        return this.#fail(error ?? new Error(`the log file ${log.cid} is shorter than recorded`));
       if (place.isMark) return this.#part(log.cutAt + log.cut, bytes);
       const isLast = place.from + bytes.byteLength === log.size;
       // A partial character just before a truncation is never completed, so emit it as it is.

@@ -108,7 +108,7 @@ export class Applier {
    * `Between` task restarts.
    */
   replace(state: CellState, index: LogIndex): void {
-    assert(index > this.#index, 'a snapshot does not take back what is applied');
+    assert(index > this.#index, 'a snapshot must be newer than the applied state');
     this.#state = state;
     this.#index = index;
     this.#upTo = Math.max(this.#upTo, index);

@@ -13,7 +13,7 @@ export function describeDamage(damage: Damage, context: NodeContext, cell: CellI
   const folder = init.dataDir === undefined ? '' : ` ${shellFile(init.dataDir)}`;
   return (
     `The log on this disk cannot be used (${file}, byte ${offset}: ${reason}); ${runs} in it can be read. ` +
-    'It is kept. This node does not vote and founds nothing: it waits for the other machines of its cell. ' +
-    `If there are none, stop it and type: skein log recover${folder}`
+    'The log has not been changed. This node will not vote or start a new cluster; it is waiting for the other nodes. ' +
+    `If there are none, stop the node and run: skein log recover${folder}`
   );
 }

@@ -29,7 +29,7 @@ export class DiskWatch {
     if (stalled) {
       this.#context.troubles.report(
         'disk-stalled',
-        `a write has not been synced for over ${this.#context.timing.diskStallMs} ms: this node does not lead`,
+        `a disk write has not been synced for over ${this.#context.timing.diskStallMs} ms; this node cannot be the leader until the disk responds`,
       );
       replica.stepDown('disk stalled');
     } else if (this.#stalled) {

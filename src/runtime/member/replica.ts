@@ -344,7 +344,7 @@ export class Replica {
     const data = encodeCommand(command);
     if (data.length > ENTRY_DATA_BYTES_MAX) {
       // Reject the command here, or the core would reject the whole batch because of it.
-      const message = `a ${command.type} of ${data.length} bytes does not fit into a log entry of ${ENTRY_DATA_BYTES_MAX}`;
+      const message = `a ${command.type} command of ${data.length} bytes exceeds the log entry limit of ${ENTRY_DATA_BYTES_MAX} bytes`;
       this.#context.note('error', 'command-too-large', message, { command: command.type });
       if (done !== undefined)
         this.#context.defer(() =>
@@ -389,7 +389,7 @@ export class Replica {
     this.#applier.between(function* (state, index, slice) {
       const sections = yield* image.encode(state, slice);
       const term = raft.termAt(index);
-      assert(term !== undefined, 'the applied entry has a term');
+      assert(term !== undefined, 'the last applied entry must have a term');
       done({ meta: { index, term, config: raft.configAt(index) }, sections });
     });
   }
@@ -489,7 +489,7 @@ export class Replica {
     const arrived = this.#arrived;
     assert(
       arrived !== undefined && arrived.meta.index === meta.index,
-      'only the snapshot that just arrived can come in force',
+      'the snapshot to install must be the one that just arrived',
     );
     this.#applier.replace(arrived.state, meta.index);
     this.#pace.begun();
@@ -507,7 +507,7 @@ export class Replica {
       this.#context.ports.fatal(
         new SkeinError(
           'LOG_NEWER',
-          `The log needs a newer version of Skein from entry ${entry.index} on: all other members have it`,
+          `The log needs a newer version of Skein from entry ${entry.index} on. The other members have been upgraded; upgrade this node too`,
         ),
       );
     return command;

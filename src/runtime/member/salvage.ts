@@ -108,7 +108,7 @@ function readSegment(disk: DiskReader, file: string, before: number, read: Read)
     const from = header === undefined ? at + 1 : Math.min(end, bytes.length);
     const next = findFrame(bytes, from, sequence);
     const to = next === -1 ? bytes.length : next;
-    read.losses.push({ file, offset: at, bytes: to - at, reason: 'no whole frame' });
+    read.losses.push({ file, offset: at, bytes: to - at, reason: 'no intact frame' });
     at = to;
   }
   return sequence;

@@ -98,7 +98,7 @@ export class FrameQueue {
     frame.truncateAfter = Math.min(frame.truncateAfter ?? after, after);
     assert(
       frame.mark === undefined || after >= frame.mark.index,
-      'entries of the snapshot would be cut off',
+      'the log must not be truncated below its snapshot',
     );
   }
 

@@ -41,7 +41,7 @@ export function readIdentity(disk: DiskReader): StorageIdentity | undefined {
     const [nodeId, storageId, cellId] = fields as [NodeId, string, CellId];
     return { nodeId, storageId, cellId };
   }
-  throw new SkeinError('LOG_DAMAGED', 'the identity of this disk is damaged', {
+  throw new SkeinError('LOG_DAMAGED', 'the identity file is damaged', {
     file: IDENTITY_FILE,
   });
 }

@@ -72,7 +72,7 @@ function inspect(node: NodeId, disk: DiskReader): Inspected {
   }
   const isOwn = !('reason' in identity) && identity.nodeId === node;
   if (isOwn && recovered.empty && named !== '') {
-    const damage = { file: 'log', offset: 0, reason: 'its files are gone, or empty' };
+    const damage = { file: 'log', offset: 0, reason: 'its files are missing or empty' };
     return { type: 'damaged', damage, cellId: named, empty: true };
   }
   if (isOwn && (recovered.empty || named !== '')) {
@@ -119,8 +119,8 @@ function withoutIdentity(
 
 function strange(node: NodeId, { nodeId }: StorageIdentity): string {
   return nodeId === node
-    ? 'it does not belong to the log beside it'
-    : `it is a copy of the disk of node ${nodeId}, and this is node ${node}`;
+    ? 'it does not match the log in the same directory'
+    : `it was copied from node ${nodeId}, but this is node ${node}`;
 }
 
 function identityOn(disk: DiskReader): StorageIdentity | Damage {
@@ -141,10 +141,12 @@ function refuseNewer({ damage, entries }: Recovered): void {
     throw newer(`${damage.file}, byte ${damage.offset}: ${damage.reason}`);
   for (const { kind, index, data } of entries) {
     const type = kind === 'command' ? commandType(data) : 'genesis';
-    if (type === undefined) throw newer(`entry ${index} is a command that is not known`);
+    if (type === undefined) throw newer(`entry ${index} contains an unknown command`);
     const command = type === 'level' ? decodeCommand(data) : undefined;
     if (command?.type === 'level' && command.level > LEVEL)
-      throw newer(`entry ${index} raises its level to ${command.level}, known is ${LEVEL}`);
+      throw newer(
+        `entry ${index} raises the protocol level to ${command.level}, but this version supports only ${LEVEL}`,
+      );
   }
 }
 

@@ -90,7 +90,7 @@ export class LogStore {
   constructor(init: LogStoreInit) {
     const { recovered } = init;
     const { writer } = recovered;
-    assert(recovered.damage === undefined, 'a damaged log is not written to');
+    assert(recovered.damage === undefined, 'a damaged log must not be opened for writing');
     this.#disk = init.disk;
     this.#clock = init.clock;
     this.#guard = new DiskGuard(init.fatal, init.clock);
@@ -209,12 +209,12 @@ export class LogStore {
     );
     assert(
       snapshot === undefined || this.#isStored(snapshot),
-      'a snapshot is stored before it is put in force',
+      'a snapshot must be stored before the log is reset to it',
     );
     this.#lastIndex = last + entries.length;
     this.#queue.push(batch, this.#clock.now(), done);
     if (this.#queue.bytes > LOG_WAITING_BYTES_MAX)
-      this.#guard.fail('write', new Error('the disk does not keep up'));
+      this.#guard.fail('write', new Error('the disk cannot keep up with the log'));
   }
 
   #isStored({ index, term }: LogPosition): boolean {

@@ -239,7 +239,7 @@ function gap(
   const { base } = log.replay;
   const newest = files[0];
   if (newest !== undefined && log.segments.length === 0) {
-    return { file: newest.file, offset: 0, reason: 'there is a snapshot, but its log is gone' };
+    return { file: newest.file, offset: 0, reason: 'there is a snapshot, but its log is missing' };
   }
   // This snapshot was stored intact and may have been in effect, but is now corrupt. The older log
   // cannot replace it.
@@ -255,14 +255,14 @@ function gap(
     return {
       file: skipped[0],
       offset: 0,
-      reason: `the snapshot is damaged, and the log before ${base.index} is gone`,
+      reason: `the snapshot is damaged, and the log before entry ${base.index} is missing`,
     };
   }
   const first = segmentFile(log.segments[0]?.sequence ?? 1);
   const reason =
     newest === undefined
       ? 'there is no snapshot'
-      : `the newest snapshot, ${snapshotFile(newest.index, newest.term)}, ends before`;
+      : `the newest snapshot, ${snapshotFile(newest.index, newest.term)}, ends earlier`;
   return { file: first, offset: 0, reason: `the log starts after ${base.index}, but ${reason}` };
 }
 

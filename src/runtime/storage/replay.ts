@@ -33,14 +33,14 @@ export class LogReplay {
   apply(payload: FramePayload, place: FramePlace): void {
     const { start, hard, mark, truncateAfter, entries } = payload;
     if ((start === undefined) !== (place === 'inner'))
-      throw invalid('start of a segment in the wrong place');
+      throw invalid('a segment start marker is missing or misplaced');
     if (start !== undefined) this.#start(start, place);
     if (hard !== undefined) {
-      if (hard.term < this.hard.term) throw invalid('the term goes back');
+      if (hard.term < this.hard.term) throw invalid('the term decreases');
       this.hard = hard;
     }
     if (mark !== undefined) {
-      if (mark.index < this.#mark) throw invalid('a stale snapshot was put in force');
+      if (mark.index < this.#mark) throw invalid('the log was reset to a stale snapshot');
       this.#mark = mark.index;
       this.base = mark;
       this.entries = [];
@@ -56,7 +56,7 @@ export class LogReplay {
     }
     const { index, term } = this.last;
     if (start.index !== index || (start.term !== 0 && term !== 0 && start.term !== term)) {
-      throw invalid('the segment does not start where the one before ended');
+      throw invalid('the segment does not start where the previous one ended');
     }
   }
 
@@ -65,7 +65,7 @@ export class LogReplay {
    * snapshot covers those.
    */
   #truncate(after: LogIndex): void {
-    if (after < this.#mark) throw invalid('entries of the snapshot were cut off');
+    if (after < this.#mark) throw invalid('the log was truncated below its snapshot');
     if (after < this.base.index) this.base = { index: after, term: 0 };
     const kept = after - this.base.index;
     if (kept < this.entries.length) this.entries.length = kept;
@@ -76,7 +76,7 @@ export class LogReplay {
     if (first === undefined) return;
     const { index, term } = this.last;
     if (first.index !== index + 1) throw invalid(`entry ${first.index} does not follow ${index}`);
-    if (first.term < term) throw invalid('the term of an entry goes back');
+    if (first.term < term) throw invalid('an entry has a lower term than the previous one');
     for (const entry of entries) this.entries.push(entry);
   }
 }

@@ -81,7 +81,7 @@ function scanFrame(
   if (expected !== undefined && (sequence !== expected.sequence || link !== expected.link)) {
     return {
       offset,
-      reason: `frame ${sequence} does not follow the one before, expected ${expected.sequence}`,
+      reason: `frame ${sequence} does not follow the previous frame; expected ${expected.sequence}`,
       torn: false,
     };
   }

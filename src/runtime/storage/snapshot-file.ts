@@ -105,7 +105,7 @@ export function decodeSnapshot(bytes: Uint8Array): Snapshot {
   if (bytes.length > SNAPSHOT_BYTES_MAX) throw invalid('snapshot is over the size limit');
   const reader = new ByteReader(bytes);
   const { meta, count, crc: headCrc } = readHeader(reader);
-  if (count * 8 > reader.remaining) throw invalid('more sections than bytes');
+  if (count * 8 > reader.remaining) throw invalid('the section count exceeds the snapshot size');
   let crc = headCrc;
   const sections: Uint8Array[] = [];
   for (let i = 0; i < count; i++) {

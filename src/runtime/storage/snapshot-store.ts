@@ -62,7 +62,7 @@ export class SnapshotStore {
     needed: boolean,
     done: () => void,
   ): void {
-    assert(this.#jobs.length < SNAPSHOTS_WAITING_MAX, 'too many snapshots wait to be written');
+    assert(this.#jobs.length < SNAPSHOTS_WAITING_MAX, 'too many snapshots are queued for writing');
     this.#jobs.push({ meta, sections, needed, done });
     this.#next();
   }

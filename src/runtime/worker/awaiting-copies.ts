@@ -183,7 +183,7 @@ export class AwaitingCopies {
         waiting.sent = true;
         const error = {
           code: 'OUTPUT_LOST',
-          message: 'files that it left were lost on this node before another one had them',
+          message: 'its artifacts were lost on this node before they could be copied to another',
         };
         const { startedAt, durationMs, tail } = item.outcome;
         this.#hooks.send({
@@ -208,7 +208,8 @@ export class AwaitingCopies {
       this.#context.note(
         'warn',
         'copy-not-made',
-        `${waiting.unable.size} nodes could not keep a copy of what module ${waiting.item.module} of run ${waiting.item.run} left`,
+        `${waiting.unable.size} nodes could not store a copy of a module's artifacts; reporting its result with the copies that exist`,
+        { run: waiting.item.run, module: waiting.item.module },
       );
       return this.#send(waiting);
     }

@@ -107,7 +107,7 @@ export class InputGate {
         this.#fail(gathering, {
           error: new SkeinError(
             'MODULE_TIMEOUT',
-            `its inputs did not come within its timeout of ${timeoutMs / 1000} s`,
+            `its inputs could not be fetched within its timeout of ${timeoutMs / 1000} s`,
           ),
         }),
       );
@@ -125,7 +125,7 @@ export class InputGate {
     else
       this.#context.defer(() =>
         this.#fail(gathering, {
-          error: new SkeinError(code, 'stopped while its inputs were fetched'),
+          error: new SkeinError(code, 'stopped while its inputs were being fetched'),
         }),
       );
   }
@@ -140,7 +140,7 @@ export class InputGate {
   }
 
   #fence(gathering: Gathering): void {
-    const why = 'contact with the leader was lost while its inputs were fetched';
+    const why = 'contact with the leader was lost while its inputs were being fetched';
     this.#fail(gathering, { error: new SkeinError('MODULE_FENCED', why) });
   }
 
@@ -206,7 +206,7 @@ export class InputGate {
     const fetch = function* (this: InputGate, cid: Cid, holders: readonly NodeId[]): Flow<boolean> {
       const missing = yield* this.#fetch(gathering, [cid], holders);
       if (missing === undefined) return true;
-      const message = `${spec.name} begins without a cache that cannot be fetched: ${missing.error.message}`;
+      const message = `starting ${spec.name} without its cache, which could not be fetched: ${missing.error.message}`;
       this.#context.note('warn', 'cache-lost', message, { runId, module: spec.name });
       return false;
     }.bind(this);
@@ -263,7 +263,7 @@ export class InputGate {
     this.#context.note(
       'warn',
       'checkpoint-lost',
-      `${spec.name} begins anew, its checkpoint cannot be fetched: ${error.message}`,
+      `restarting ${spec.name} from the beginning, because its checkpoint could not be fetched: ${error.message}`,
       { runId, module: spec.name },
     );
     return NOTHING;

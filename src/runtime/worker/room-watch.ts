@@ -77,8 +77,8 @@ export class RoomWatch {
     this.#context.troubles.report(
       'disk-full',
       logWaits
-        ? `${left}: it takes no modules, and its log waits for room`
-        : `${left}: it takes no modules until there is room`,
+        ? `${left}: it accepts no modules, and writes to its Raft log are blocked until space is freed`
+        : `${left}: it accepts no modules until space is freed`,
     );
   }
 }

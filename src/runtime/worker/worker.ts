@@ -286,7 +286,7 @@ export class Worker {
         this.#context.note(
           'warn',
           'message-dropped',
-          `a ${message.type} message from ${from} is not for a worker`,
+          `dropped a ${message.type} message from ${this.#context.nameOf(from)}, because a worker does not handle that type`,
           { from },
         );
     }
@@ -413,9 +413,9 @@ export class Worker {
       return;
     }
     this.#context.note(
-      'info',
+      from === this.#context.self ? 'debug' : 'info',
       'session-opened',
-      `session ${message.session} with ${this.#leader}`,
+      `connected to the leader, ${this.#context.nameOf(from)}`,
       { session: message.session },
     );
     this.#session = { state: 'open', id: message.session };
@@ -434,7 +434,7 @@ export class Worker {
     else
       troubles.report(
         'version-too-old',
-        `this node, Skein ${init.version}, executes modules only: it is too old to keep a copy of the log. Install Skein ${version} here`,
+        `this node runs Skein ${init.version}, which is too old to store the cluster's log, so it only runs modules. Upgrade it to Skein ${version}`,
       );
   }
 

@@ -131,23 +131,23 @@ test('payloads that contradict what came before are damage', () => {
   const contradictions: Array<[string, ...FramePayload[]]> = [
     ['follow', { start, entries: [] }, { entries: commands(2, 1) }],
     [
-      'term of an entry goes back',
+      'lower term than the previous',
       { start, entries: commands(1, 1, 5) },
       { entries: commands(2, 1, 4) },
     ],
-    ['the term goes back', { start, hard: vote(5), entries: [] }, { hard: vote(4), entries: [] }],
+    ['the term decreases', { start, hard: vote(5), entries: [] }, { hard: vote(4), entries: [] }],
     [
       'stale snapshot',
       { start, mark: { index: 9, term: 1 }, entries: [] },
       { mark: { index: 8, term: 1 }, entries: [] },
     ],
     [
-      'snapshot were cut',
+      'truncated below its snapshot',
       { start, mark: { index: 9, term: 1 }, entries: [] },
       { truncateAfter: 8, entries: [] },
     ],
-    ['wrong place', { entries: [] }],
-    ['wrong place', { start, entries: [] }, { start, entries: [] }],
+    ['missing or misplaced', { entries: [] }],
+    ['missing or misplaced', { start, entries: [] }, { start, entries: [] }],
   ];
   for (const [reason, ...payloads] of contradictions) {
     const encoder = new FrameEncoder();

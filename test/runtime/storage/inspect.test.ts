@@ -57,7 +57,7 @@ test('a snapshot that cannot be read, and has nothing to make up for it, is kept
   const middle = Math.floor(compacted.get(newest)!.length / 2);
   kept(flipped(compacted, newest, middle), /snapshot is damaged.*; (?:19|20) runs/);
   kept(without(compacted, ...snapshots), /there is no snapshot/);
-  kept(without(compacted, ...segments), /its log is gone/);
+  kept(without(compacted, ...segments), /its log is missing/);
 });
 
 test('a log whose identity is gone or damaged is used by the node that alone votes in it', () => {

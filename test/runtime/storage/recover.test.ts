@@ -135,7 +135,7 @@ test('a snapshot whose log is gone is damage: the vote is lost with it', () => {
   node.save(meta(8, 2));
   const image = files(node);
   for (const name of image.keys()) if (name.startsWith('log-')) image.delete(name);
-  assert.match(read(image).damage?.reason ?? '', /log is gone/);
+  assert.match(read(image).damage?.reason ?? '', /log is missing/);
 });
 
 test('segments of two logs do not fit each other', () => {

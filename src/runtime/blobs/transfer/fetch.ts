@@ -265,7 +265,7 @@ export class Fetch {
       this.#init.context.note(
         'warn',
         'blob-damaged',
-        `the manifest of ${cid} that came from ${node} is not what it should be`,
+        `the manifest of ${cid} received from ${this.#init.context.nameOf(node)} does not match its CID`,
         { cid, from: node },
       );
       this.#init.send(node, { type: 'doubt', cid, chunk: 0 });
@@ -390,7 +390,7 @@ export class Fetch {
     plan.measured(node, bytes.byteLength / Math.max(tookMs, 0.1));
     return equalBytes(digest, chunkDigest(layout, chunk))
       ? bytes
-      : this.#damaged(plan, pick, 'does not fit its digest');
+      : this.#damaged(plan, pick, 'does not match its digest');
   }
 
   /** Writes a chunk, evicting blobs if the disk is full. Returns the error if the write fails. */
@@ -417,7 +417,7 @@ export class Fetch {
     context.note(
       'warn',
       'blob-damaged',
-      `chunk ${chunk} of ${this.cid} that came from ${node} ${what}`,
+      `chunk ${chunk} of ${this.cid} received from ${context.nameOf(node)} ${what}`,
       { cid: this.cid, from: node, chunk },
     );
     send(node, { type: 'doubt', cid: this.cid, chunk });
@@ -453,7 +453,7 @@ export class Fetch {
 
   #notStored(error: Error): SkeinError {
     const full = isDiskFull(error);
-    const what = full ? 'there is no room for it on this disk' : error.message;
+    const what = full ? 'the disk is full' : error.message;
     if (full) this.#init.store.dropPart(this.cid, () => undefined);
     return new SkeinError(
       full ? 'BLOB_DISK_FULL' : 'BLOB_STORE_FAILED',
@@ -468,7 +468,7 @@ export class Fetch {
     const have =
       this.#plan === undefined
         ? ''
-        : `; ${this.#plan.have.count} of ${this.#plan.chunkCount} parts are here and kept`;
+        : `; ${this.#plan.have.count} of ${this.#plan.chunkCount} chunks were downloaded and are kept for the next attempt`;
     return new SkeinError(
       'BLOB_NOT_FOUND',
       peers === 0

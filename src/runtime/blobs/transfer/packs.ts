@@ -130,10 +130,15 @@ export class Packs {
     const hasher = store.hasher();
     hasher.update(bytes);
     if (equalBytes(hasher.digest(), readCid(cid)!.digest)) return true;
-    context.note('warn', 'blob-damaged', `${cid} that came from ${node} does not fit its digest`, {
-      cid,
-      from: node,
-    });
+    context.note(
+      'warn',
+      'blob-damaged',
+      `blob ${cid} received from ${context.nameOf(node)} does not match its digest`,
+      {
+        cid,
+        from: node,
+      },
+    );
     send(node, { type: 'doubt', cid, chunk: 0 });
     return false;
   }

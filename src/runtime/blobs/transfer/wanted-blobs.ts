@@ -107,7 +107,10 @@ export class Wishes {
       if (this.#wishes.size >= FETCHES_WAITING_MAX) {
         this.#context.defer(() =>
           done(
-            new SkeinError('LIMIT_EXCEEDED', `${FETCHES_WAITING_MAX} blobs wait to be fetched`),
+            new SkeinError(
+              'LIMIT_EXCEEDED',
+              `the download queue is full (${FETCHES_WAITING_MAX} blobs)`,
+            ),
             0,
           ),
         );

@@ -47,13 +47,13 @@ export function* runExplanation(
       summary: `the run has ${phase === 'cancelled' ? 'been cancelled' : phase}`,
       groups: [],
     };
-  const counts = `${countOf(run, 'claimed')} running, ${countOf(run, 'ready')} ready, ${countOf(run, 'waiting')} waiting for others`;
+  const counts = `${countOf(run, 'claimed')} running, ${countOf(run, 'ready')} ready, ${countOf(run, 'waiting')} waiting for dependencies`;
   const taken = run.unconfirmed.size;
   const files =
     taken === 0
       ? []
       : [
-          `looks whether the files of ${taken} earlier ${taken === 1 ? 'result' : 'results'} are still there`,
+          `checking that the files of ${taken} earlier ${taken === 1 ? 'result' : 'results'} still exist`,
         ];
   const summary = [
     counts,
@@ -89,14 +89,17 @@ export function withGossip<
     .map(({ nodeId, name, state, lastSeenMs }): NodeAnswer => {
       const text =
         state === 'dead' || state === 'suspect'
-          ? `does not answer (last heard of ${span(lastSeenMs)} ago)`
+          ? `does not answer (last seen ${span(lastSeenMs)} ago)`
           : 'has no session with the leader yet';
       return { node: name, nodeId, verdict: 'silent', text };
     });
   return { ...explained, nodes: [...nodes, ...strangers] };
 }
 
-const leaderless: Reason = { code: 'no-leader', text: 'no leader answers, so nothing is claimed' };
+const leaderless: Reason = {
+  code: 'no-leader',
+  text: 'there is no leader, so no modules are being scheduled',
+};
 
 /** Marks an explanation as based on this node's last known state, because there is no leader. */
 export function withoutLeader<

@@ -53,7 +53,7 @@ export function listOfRuns<R extends Listed>(
   if (!isReached)
     return new SkeinError(
       'REQUEST_INVALID',
-      'The cursor names a run that is not in this list any more: start again without it',
+      'The cursor refers to a run that is no longer in this list; repeat the request without the cursor',
     );
   return {
     count,

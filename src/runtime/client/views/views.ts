@@ -114,7 +114,7 @@ function concurrencyOf(state: CellState, run: RunRecord): Pick<RunSummary, 'conc
 /** Returns why the run did not succeed, why it is cleaning up, or which run it is waiting for. */
 function reasonOf(state: CellState, run: RunRecord): string {
   const ending = run.flow?.ending ?? null;
-  if (ending !== null) return `${shownReason(ending.reason)}, and cleans up`;
+  if (ending !== null) return `${shownReason(ending.reason)}; cleaning up`;
   return groupReason(state, run)[0]?.text ?? shownReason(run.reason);
 }
 
