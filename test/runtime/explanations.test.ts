@@ -212,7 +212,7 @@ test('a run of which all is cached says what it waits for', () => {
     [phase, summary],
     [
       'running',
-      '0 running, 0 ready, 0 waiting for others; looks whether the files of 1 earlier result are still there',
+      '0 running, 0 ready, 0 waiting for dependencies; checking that the files of 1 earlier result still exist',
     ],
   );
 });

@@ -22,6 +22,7 @@ for (const [obstacle, isConnected] of [
       level: 5,
       init: {},
       note: nothing,
+      nameOf: String,
       newWriteId: () => 'write',
       defer: (task: () => void) => queue.push(task),
       merges: { of: () => merge },

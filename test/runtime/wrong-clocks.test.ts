@@ -22,7 +22,7 @@ test('one of three clocks is eight days ahead, and its machine leads first after
   assert.equal(notes.length, 1, notes.join('\n'));
   assert.match(
     notes[0]!,
-    /n1 .*shows 2026-01-09 .* UTC, and 2 of 3 nodes show 2026-01-01 .* UTC: set it/,
+    /n1 .*shows 2026-01-09 .* UTC, but 2 of 3 nodes show 2026-01-01 .* UTC: correct it/,
   );
   assert.deepEqual(
     wrong.runtime!.context.troubles.list().map(({ code }) => code),

@@ -13,7 +13,7 @@ export function describeDamage(damage: Damage, context: NodeContext, cell: CellI
   const folder = init.dataDir === undefined ? '' : ` ${shellFile(init.dataDir)}`;
   return (
     `The log on this disk cannot be used (${file}, byte ${offset}: ${reason}); ${runs} in it can be read. ` +
-    'The log has not been changed. This node will not vote or start a new cluster; it is waiting for the other nodes. ' +
+    'The log has not been changed. This node does not vote and will not start a new cluster; it is waiting for the other nodes. ' +
     `If there are none, stop the node and run: skein log recover${folder}`
   );
 }

@@ -120,7 +120,7 @@ function withoutIdentity(
 function strange(node: NodeId, { nodeId }: StorageIdentity): string {
   return nodeId === node
     ? 'it does not match the log in the same directory'
-    : `it was copied from node ${nodeId}, but this is node ${node}`;
+    : `it is a copy of the disk of node ${nodeId}, but this is node ${node}`;
 }
 
 function identityOn(disk: DiskReader): StorageIdentity | Damage {

@@ -185,8 +185,8 @@ export class Compression {
     );
     const tookMs = compressMs(bytes);
     if (tookMs >= bytes / lineBytesPerMs) return 0;
-    // The link stays busy with the data queued ahead of this piece, and compression may save half
-    // of the piece. The sum is halved because it is only an estimate.
+    // The link stays busy with the data queued ahead of this piece, and compression may save
+    // half of the piece. The sum is halved because it is only an estimate.
     const patienceMs =
       (this.#context.ports.transport.queued(to, 'blob') + bytes / 2) / lineBytesPerMs / 2;
     return this.#slownessAt(now) * tookMs < patienceMs ? patienceMs : 0;

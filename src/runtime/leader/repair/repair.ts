@@ -1,8 +1,8 @@
 /**
  * Restores the second copy of every retained artifact, log and submitted file in the background.
  * This class decides when to audit and when to copy: an audit finds under-replicated blobs, and a
- * copy round repairs them. None of this state is in the log, so a new leader starts with an audit
- * of all runs.
+ * copy round repairs them. None of this state is in the log, so a new leader starts with a full
+ * audit.
  */
 import { isRunFinal, type RunRecord } from '../../../core/cell/state/state.ts';
 import type { CellEvent, Command, HolderItem } from '../../../core/cell/spec/types.ts';
