@@ -1,4 +1,4 @@
-/** What the supervisor knows of one execution, however it is carried out. */
+/** The interfaces between the supervisor and the drivers, and helpers that all drivers share. */
 import { sizeText } from '../../../core/lib/size-text.ts';
 import type { ErrorCode } from '../../../errors.ts';
 import type { Progress } from '../../../ports/executor.ts';
@@ -44,7 +44,13 @@ export interface Job {
   readProgress?(): Promise<void>;
 }
 
-/** Called once per job. `head`, `values`: JSON texts, an EndHead and the output values. `problem`: why there is no log, or ''. `taken`: files of its outputs. */
+/**
+ * Reports the end of a job, exactly once.
+ * @param head An EndHead as JSON text.
+ * @param values The output values as JSON text.
+ * @param problem The reason the log could not be kept, or ''.
+ * @param taken The files of the job's outputs.
+ */
 export type JobEnd = (
   id: number,
   head: string,
@@ -54,7 +60,7 @@ export type JobEnd = (
   taken: readonly TakenFile[],
 ) => void;
 
-/** What the supervisor has for all of its executions. */
+/** The services that the supervisor offers to all jobs. */
 export interface JobTools extends HookTools {
   readonly init: InitHead;
   readonly root: SupervisorFolder;
@@ -69,14 +75,17 @@ export interface JobTools extends HookTools {
   /** Kills all jobs and makes the supervisor exit with this reason. */
   readonly onFatal: (reason: string) => void;
   readonly onEnd: JobEnd;
-  /** What an execution prints lies in a file now, or less of it does. */
+  /** Reports that a job's log file was created, or that its oldest segment was deleted. */
   readonly onLive: (id: number, live: LiveLog) => void;
   readonly onProgress: (id: number, progress: Progress) => void;
-  /** The bundle of a call is not here: it is to be sent again. */
+  /**
+   * Reports that a job's code is missing, so that its runner sends it again. See
+   * `JobRequest.onAbsent`.
+   */
   readonly onAbsent: (id: number) => void;
 }
 
-/** The end is told when the log is whole; at once if there is none. */
+/** Calls `onEnd` once the log file is complete, or synchronously if there is none. */
 export function endWithLog(
   id: number,
   log: OutputLog,
@@ -96,7 +105,7 @@ export function processGroupsOf(jobs: JobTools['jobs']): Set<number> {
   return groups;
 }
 
-/** A query for one process group and everything that carries its mark. */
+/** Returns a query for one process group and all processes that carry `mark`. */
 export function treeOf(group: number | undefined, mark: string): TreeQuery {
   return {
     groups: new Set(group === undefined ? [] : [group]),
@@ -105,7 +114,7 @@ export function treeOf(group: number | undefined, mark: string): TreeQuery {
   };
 }
 
-/** What is said when an execution was ended from outside. */
+/** Returns the error message for an execution that Skein stopped with this code. */
 export function stopMessage(code: ErrorCode, timeoutMs: number): string {
   switch (code) {
     case 'MODULE_TIMEOUT':
@@ -123,16 +132,19 @@ export function stopMessage(code: ErrorCode, timeoutMs: number): string {
   }
 }
 
-/** What is said when whoever stopped the node has ended the module with it. */
+/** The error message for a module that was killed by the signal that stopped its node. */
 export const stoppedFromOutsideMessage = 'it was ended together with its node';
 
-/** What is said when the system has ended a process of it, since it had no memory left. @param peak bytes; 0 = not known. */
+/**
+ * Returns the error message for a module hit by the OOM killer.
+ * @param peak Its peak memory use in bytes, or 0 if unknown.
+ */
 export function starvedMessage(peak: number): string {
   const used = peak === 0 ? '' : `, when it used ${sizeText(peak)}`;
   return `the system had no memory left and killed a process of it${used}`;
 }
 
-/** Why the outputs of a module that succeeded could not be taken. */
+/** Converts an error from the `afterExit` hooks into the module's error. */
 export function failureOfTaking(error: unknown): {
   readonly code: ErrorCode;
   readonly message: string;

@@ -1,7 +1,7 @@
 /**
- * The checkpoint folder of an execution: filled from what an earlier one had got, copied aside now and then while the module
- * runs. A copy during which something in the folder changed is thrown away and made again soon: what is kept was there all
- * at one time, as far as files show when they change.
+ * Restores an execution's checkpoint directory, and copies it periodically while the module runs.
+ * If the directory changes during a copy, the copy is discarded and retried soon. A checkpoint is
+ * therefore a consistent snapshot, as far as file metadata reveals changes.
  */
 import type { BigIntStats } from 'node:fs';
 import { access, mkdir, readdir, realpath, rm, stat } from 'node:fs/promises';
@@ -40,17 +40,20 @@ export const checkpointHook: HookFactory = ({ checkpoint: head }, id, { folder, 
 interface CheckpointsInit {
   readonly head: CheckpointHead;
   readonly work: string;
-  /** Folder of the n-th copy; it belongs to whoever is told of it. */
+  /** Returns the directory for the n-th copy. The receiver of `taken` owns it afterwards. */
   readonly copyFolder: (n: number) => string;
-  /** A copy that differs from the one before, or why there is none: the same reason is given once. */
+  /**
+   * Reports a copy that differs from the previous one, or the reason copying failed. A repeated
+   * reason is reported once.
+   */
   readonly taken: (taken: CheckpointTaken) => void;
 }
 
 interface Found {
   readonly path: string;
-  /** The same, but for a link: what it leads to in the end. */
+  /** The path of the final target if the entry is a symlink; otherwise the same as `path`. */
   readonly behind: string;
-  /** Changes with its content, as far as the file system says. */
+  /** A fingerprint of the entry's metadata, used to detect changes. */
   readonly mark: string;
   readonly isFile: boolean;
   readonly executable: boolean;
@@ -64,7 +67,7 @@ export class Checkpoints {
   #timer: NodeJS.Timeout | undefined;
   #stopped = false;
   #count = 0;
-  /** Of the copy that was kept last. */
+  /** The fingerprint of the directory at the last checkpoint. */
   #seen = '';
   #last = '';
   #problem = '';
@@ -74,11 +77,14 @@ export class Checkpoints {
     this.folder = path.join(init.work, ...init.head.folder.split('/'));
   }
 
-  /** Puts there what an earlier execution had got, and begins to look for more. Throws file-system errors, and what `over` was aborted with. */
+  /**
+   * Restores the previous checkpoint and schedules the first copy. Throws file-system errors and
+   * the abort reason of `over`.
+   */
   async start(over: AbortSignal): Promise<void> {
     const { files, everyMs } = this.#init.head;
     over.throwIfAborted();
-    // The files are the module's own: it writes to them.
+    // Never hard-link to the blob store, because the module writes to these files.
     await new Placer(false).place(this.folder, files, over);
     this.#seen = stateOf(await list(this.folder));
     this.#plan(everyMs);
@@ -100,9 +106,12 @@ export class Checkpoints {
     this.#plan(again ? Math.min(CHECKPOINT_AGAIN_MS, everyMs) : everyMs);
   }
 
-  /** Nothing of what goes wrong here is the module's fault, nor worth its end: the next copy may go well. */
+  /**
+   * Handles a failed copy. It never fails the module, which is not at fault, and the next copy may
+   * succeed.
+   */
   #failed(error: unknown): 'changed' | 'failed' {
-    // Renamed or removed while it was looked at.
+    // ENOENT means that a file was renamed or deleted during the copy.
     if (error instanceof Changed || (error as NodeJS.ErrnoException).code === 'ENOENT')
       return 'changed';
     const problem = error instanceof Error ? error.message : String(error);
@@ -114,7 +123,8 @@ export class Checkpoints {
   async #copied(): Promise<'kept' | 'same' | 'busy'> {
     const { folder } = this;
     const { copyFolder, taken } = this.#init;
-    // Whoever is told of a copy moves it away first: one at a time.
+    // The node moves each copy away when it receives it. Wait for that, so that only one is
+    // pending.
     if (this.#last !== '' && (await exists(this.#last))) return 'busy';
     const found = await list(folder);
     const state = stateOf(found);
@@ -128,7 +138,7 @@ export class Checkpoints {
     const files = found.map(({ path: where, behind, executable, marks, link }): TakenFile => ({
       output: '',
       path: where,
-      // Of a link it is the copy of what it leads to; a folder has none.
+      // A symlink refers to the copy of its target, and a directory has no copy.
       taken: places.get(behind) ?? '',
       executable,
       marks,
@@ -157,10 +167,13 @@ export class Checkpoints {
   }
 }
 
-/** While it was copied. */
+/** Is thrown when the checkpoint directory changed while it was being copied. */
 class Changed extends Error {}
 
-/** What is below the folder, by path. Links that lead out of it, and what is neither file nor folder, are left out. */
+/**
+ * Lists a directory recursively, sorted by path. It skips special files and symlinks that point
+ * outside.
+ */
 async function list(folder: string): Promise<Found[]> {
   const root = await realpath(folder);
   const found = new Map<string, Found>();
@@ -198,7 +211,8 @@ function foundOf(
   return {
     path: where,
     behind,
-    // Whatever is made in a folder changes the time of the folder, and is seen itself.
+    // Ignore the modification time of a directory. It changes with every new entry, and the entry
+    // is listed itself.
     mark: isFolder || link !== undefined ? `${mode} ${link}` : `${size} ${mtimeNs} ${ino}`,
     isFile: !isFolder && link === undefined,
     executable: !isFolder && (Number(mode) & 0o111) !== 0,

@@ -1,4 +1,4 @@
-/** Puts input files where a command finds them: `in/<variable>/<path>`. */
+/** Places an execution's input files under `in/<variable>/<path>` before it starts. */
 import path from 'node:path';
 import { SOURCE_VARIABLE } from '../../../core/cell/spec/source.ts';
 import type { PlacedInput } from '../shared/messages.ts';
@@ -25,17 +25,19 @@ export const inputsHook: HookFactory = (head) => {
   };
 };
 
-/** Inputs in their places. */
+/** The result of placing the inputs. */
 export interface Placement {
-  /** Tell where the files are. */
+  /** The environment variables that hold the path of each input. */
   readonly variables: Readonly<Record<string, string>>;
-  /** @returns a file that somebody wrote to since then, though it is shared with the store of blobs; '' when there is none. */
+  /**
+   * Returns a hard-linked blob that has been modified since it was placed, or '' if there is none.
+   */
   readonly changed: () => string;
 }
 
 /**
- * @param links false: nothing is shared with the store. Throws file-system errors, and what `over` was aborted with.
- * @throws SkeinError INPUT_MISSING: since it was fetched it was removed, or somebody wrote to it
+ * Places the inputs under `folder`. Throws file-system errors and the abort reason of `over`.
+ * @throws SkeinError INPUT_MISSING if a blob was deleted or modified after it was fetched.
  */
 export async function placeInputs(
   folder: string,
@@ -56,7 +58,10 @@ export async function placeInputs(
   return { variables, changed: () => placer.changed() };
 }
 
-/** Modes bind nobody who runs as root: through a link such a command would write into the blob, and never know. */
+/**
+ * Whether the node runs as root. Root ignores file modes, so a command could silently overwrite a
+ * hard-linked blob.
+ */
 function isRoot(): boolean {
   return process.getuid?.() === 0;
 }

@@ -1,4 +1,7 @@
-/** Takes what a command left to where neither it nor the next one can change it. */
+/**
+ * Moves an execution's output files to a staging directory, where no module can change them any
+ * more.
+ */
 import { chmod, lstat, mkdir, realpath, rename, rm, rmdir } from 'node:fs/promises';
 import path from 'node:path';
 import type { FileMarks, OutputSpec } from '../../../core/cell/spec/types.ts';
@@ -35,18 +38,23 @@ interface Source {
   readonly target: string;
   readonly executable: boolean;
   readonly marks: FileMarks;
-  /** An input that is an output again is a link to a blob, which stays where it is. */
+  /**
+   * Whether the file has other hard links, like an input that is also an output. Such a file is
+   * copied, so that the blob stays in place.
+   */
   readonly shared: boolean;
 }
 
-/** Bits of a mode that let a program be somebody else. */
+/** The setuid and setgid bits of a file mode. */
 const OTHER_USER_BITS = 0o6000;
 
 /**
- * @param work folder of the command. @param taken is made; its content belongs to the caller. @returns of each output its
- * files, then its folders.
- * @param isWhole false: of those that cannot be taken nothing is, and that is all right.
- * @throws OutputProblem when an output that is not optional has no file, or something else than files; file-system errors.
+ * Moves the outputs from the working directory `work` to `taken`.
+ * @param taken A directory to create. The caller owns its content.
+ * @param isWhole If false, outputs that are missing or invalid are skipped.
+ * @returns The files and then the directories of each output.
+ * @throws OutputProblem if a required output has no file or contains a special file. Also throws
+ * file-system errors.
  */
 export async function takeOutputs(
   work: string,
@@ -59,7 +67,7 @@ export async function takeOutputs(
     await realpath(work).catch((error: unknown) => refuseNoFolder(error)),
   );
   const list = new TakenList();
-  // All are found before the first is moved: the same file may be part of several outputs.
+  // Find all files before moving any, because one file may belong to several outputs.
   const sources = new Map<string, Source>();
   for (const { name, pattern, optional } of outputs) {
     const found = await finder.find(name, pattern).catch((error: unknown) => {
@@ -67,7 +75,7 @@ export async function takeOutputs(
       if (!isFine && (isWhole || !(error instanceof OutputProblem))) throw error;
     });
     if (found === undefined) continue;
-    // Links to one file are one source: each has a place of its own under `taken`, counted by how many there are.
+    // Symlinks to the same file share one source. Each source gets a numbered file in `taken`.
     const places = new Map(Array.from(found.files, ([where, { real }]) => [real, where]));
     await inParallel(
       [...places].filter(([real]) => !sources.has(real)),
@@ -97,7 +105,7 @@ async function sourceOf(
     new OutputProblem(`output "${output}": ${JSON.stringify(where.slice(0, 200))} ${why}`);
   const stats = await lstat(real, { bigint: true }).catch((error: unknown) => {
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
-    // Bytes that are no UTF-8 are read as U+FFFD, and then there is no such file.
+    // Invalid UTF-8 in a name is decoded as U+FFFD, so the decoded name does not exist.
     throw problem(
       where.includes('\ufffd')
         ? 'has a name that is not UTF-8: rename it'
@@ -115,7 +123,10 @@ async function sourceOf(
   };
 }
 
-/** A message that is too long would be the end of the supervisor, and of all that runs here. */
+/**
+ * Collects the output files and bounds the size of their list. An oversized message would kill the
+ * supervisor and every module under it.
+ */
 class TakenList {
   readonly files: TakenFile[] = [];
   #length = 0;
@@ -152,7 +163,10 @@ async function move(file: string, source: Source): Promise<void> {
   if (!source.shared) await rm(file, { force: true });
 }
 
-/** Package managers leave folders from which nothing can be taken: they are the module's own, so they can be opened. */
+/**
+ * Renames a file, first making its directory writable if needed. Package managers leave read-only
+ * directories.
+ */
 async function moveOut(file: string, target: string): Promise<void> {
   try {
     await rename(file, target);

@@ -1,6 +1,7 @@
 /**
- * Puts the files beside a pipeline into a work folder: copies that belong to the command, which may change them. They are
- * many and small, so threads copy them; what is left is placed like inputs.
+ * Copies the pipeline's source files into the working directory, where the module may change them.
+ * They are typically many and small, so they take a fast path, on threads if needed. The rest are
+ * placed like inputs.
  */
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
@@ -14,10 +15,13 @@ import type { PlacedFile, PlacedInput } from '../shared/messages.ts';
 import { checkForWindows, placeOf, Placer } from '../workdir/place-files.ts';
 import type { HookFactory } from './hook.ts';
 
-/** So many files are copied here, some in each turn of the loop; for more of them threads are worth their start. */
+/**
+ * Up to this many files are copied on the main thread, in batches. More are worth the cost of
+ * starting threads.
+ */
 const ALONE_MAX = 2000;
 const FILES_PER_TURN = 50;
-/** Files in one message to a thread: it is ended between two of them. */
+/** The number of files per message to a thread. An abort takes effect between messages. */
 const FILES_PER_MESSAGE = 500;
 const THREADS_MAX = 4;
 
@@ -68,7 +72,7 @@ async function copyFiles(
   await new Placer(false).place(work, [...left, ...rest], over);
 }
 
-/** @returns those that are to be placed in another way. */
+/** Copies small files on the main thread, and returns the files that it did not copy. */
 async function copyHere(
   work: string,
   files: readonly PlacedFile[],
@@ -83,7 +87,7 @@ async function copyHere(
   return left;
 }
 
-/** The same on threads. */
+/** Copies small files on worker threads, and returns the files that were not copied. */
 async function copyAll(
   work: string,
   files: readonly PlacedFile[],
@@ -99,7 +103,7 @@ async function copyAll(
   return left.flat();
 }
 
-/** Takes parts as long as there are any. */
+/** Starts one thread, which takes batches from `parts` until none is left. */
 async function copyParts(
   work: string,
   parts: PlacedFile[][],

@@ -1,4 +1,4 @@
-/** One execution, as the node's side of the executor knows it. */
+/** The node's record of one execution in progress. */
 import type { FilesRef, Outcome } from '../../../core/cell/spec/types.ts';
 import type { Execution, Progress } from '../../../ports/executor.ts';
 import type { ErrorCode } from '../../../errors.ts';
@@ -14,7 +14,7 @@ export interface Active {
   readonly id: number;
   readonly execution: Execution;
   readonly done: (outcome: Outcome) => void;
-  /** What people should know of the values that it reads, or ''. */
+  /** A note for the user about the values or files that the module reads, or ''. */
   remark: string;
   readonly checkpointed: ((checkpoint: FilesRef) => void) | undefined;
   readonly startedWall: number;
@@ -23,37 +23,46 @@ export interface Active {
   handle: Handle | undefined;
   /** The driver's request, if the execution runs in the supervisor. */
   request: JobRequest | undefined;
-  /** While its files are being told to the supervisor: how to stop it when that is over; '' = not at all. */
+  /**
+   * Is set while the execution's file lists are being sent. `stop` is a cancellation to send
+   * afterwards, or ''.
+   */
   telling: { stop: CancelHead | '' } | undefined;
-  /** Where to read what it prints, when there is a file. */
+  /** The location of the live log, once it has a file. */
   live: LiveLog | undefined;
-  /** What it said last of how far it is. */
+  /** The progress that the execution last reported. */
   progress: Progress | undefined;
-  /** Its whole output, to be taken. */
+  /** The finished log file, which still has to be stored as a blob. */
   kept: KeptLog | undefined;
-  /** Files of its outputs, as far as they were told. */
+  /** The output files that the supervisor has reported so far. */
   readonly taken: TakenFile[];
-  /** What later runs are to find of it. */
+  /** The cache archives and cache errors that the supervisor has reported. */
   readonly cached: CachedHead[];
-  /** It has ended, and becomes blobs: the files that it left, or only what it printed, when it left none. '' = not yet. */
+  /**
+   * What is being stored as blobs after the execution has exited: its artifacts, or only its log.
+   * It is '' before that.
+   */
   recording: 'files' | 'output' | '';
-  /** A checkpoint of it is becoming blobs. */
+  /** Whether one of the execution's checkpoints is being stored. */
   checkpointing: boolean;
 }
 
-/** As the supervisor takes several words: the first code counts, and "now" whenever it comes. */
+/**
+ * Merges two cancellations as the supervisor does: the first code is kept, and `now` overrides
+ * `grace`.
+ */
 export function joinedStop(before: CancelHead | '', word: CancelHead): CancelHead {
   return before === ''
     ? word
     : { code: before.code, mode: word.mode === 'now' ? 'now' : before.mode };
 }
 
-/** When it began, and how long it has taken until now. */
+/** Returns the execution's start time and its duration so far. */
 export function timesOf({ startedWall, startedAt }: Active, clock: Clock): Times {
   return { startedAt: startedWall, durationMs: Math.round(clock.now() - startedAt) };
 }
 
-/** What is recorded of one that did not come to its own end. */
+/** Returns the outcome of an execution that was refused or stopped without a result of its own. */
 export function failedOutcome(
   active: Active,
   code: ErrorCode,

@@ -1,4 +1,7 @@
-/** The keys under which the caches of an execution are looked for and kept: their expressions, evaluated where it runs. */
+/**
+ * Evaluates the keys under which an execution's caches are looked up and stored, on the node that
+ * runs it.
+ */
 import { createHash } from 'node:crypto';
 import ignore from 'ignore';
 import { CACHE_KEY_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
@@ -14,7 +17,8 @@ export function cacheKeysWith(evaluate: EvaluateEnv): EvaluateCacheKeys {
     const { env, spec, params, runId, runName, item } = execution;
     if (spec.caches === undefined) return [];
     const written = spec.caches.map(({ key, restoreKeys }) => [key, ...restoreKeys]);
-    // No variable has such a name. All are evaluated together, since keys may read variables.
+    // Keys may read environment variables, so evaluate them together with `env`, under names that
+    // no variable can have.
     const named = written.flatMap((keys, cache) =>
       keys.map((text, at): [string, string] => [nameOf(cache, at), text]),
     );
@@ -34,7 +38,7 @@ export function cacheKeysWith(evaluate: EvaluateEnv): EvaluateCacheKeys {
   };
 }
 
-/** Only a file has a path: with one, a value would be no value any more. */
+/** Sets `path` only for a file item, because an item that has a path is not treated as a value. */
 function itemOf({ file, ...item }: ExecutionItem): EvaluatedItem {
   return file === null ? item : { ...item, path: file.path };
 }
@@ -52,8 +56,9 @@ function checkedKey(key: string): string {
 }
 
 /**
- * Of what `source` brings into the work folder. Nothing is read: the names of the files are digests of what they hold.
- * @returns 64 hex digits, or '' when no file fits, as at GitHub.
+ * Hashes the source files that match the patterns. No file is read, because a CID is already a
+ * digest of the content.
+ * @returns 64 hex digits, or '' if no file matches, as in GitHub Actions.
  */
 export function hashFiles({ inputs }: Execution, patterns: readonly string[]): string {
   const wanted = ignore({ ignorecase: false }).add(patterns.map(fromTheTop));
@@ -65,7 +70,10 @@ export function hashFiles({ inputs }: Execution, patterns: readonly string[]): s
   return hash.digest('hex');
 }
 
-/** Patterns begin in the work folder, unlike those of ignore files. */
+/**
+ * Anchors a pattern at the working directory. Patterns of ignore files would otherwise match at any
+ * depth.
+ */
 function fromTheTop(pattern: string): string {
   const [, not = '', path = ''] = /^(!?)(?:\.?\/)*([^]*)$/.exec(pattern.trim()) ?? [];
   return `${not}/${path}`;

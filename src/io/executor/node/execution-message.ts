@@ -1,4 +1,6 @@
-/** What the supervisor is told of an execution, besides its files. */
+/**
+ * Derives from an execution the data that drivers and the supervisor need, apart from its files.
+ */
 import { filesOf } from '../../../core/cell/spec/files.ts';
 import { isExclusive } from '../../../core/cell/spec/policy.ts';
 import type { ModuleSpec } from '../../../core/cell/spec/types.ts';
@@ -10,8 +12,8 @@ import { ITEM_PATH_VARIABLE, type JobHead } from '../shared/messages.ts';
 import { inputPath } from '../workdir/working-directory.ts';
 
 /**
- * Environment of the pipeline and the module, with expressions resolved.
- * @param folderOf gives the folder in which the files of the execution will be.
+ * Returns the `env` of the pipeline and the module, with expressions evaluated.
+ * @param folderOf Returns the directory that will hold the execution's files.
  */
 export function environmentOf(
   execution: Execution,
@@ -30,7 +32,10 @@ export function environmentOf(
   });
 }
 
-/** @param folder of the execution. */
+/**
+ * Returns the value of `item` in expressions.
+ * @param folder Returns the execution's directory.
+ */
 function evaluatedItem({ file, ...item }: ExecutionItem, folder: () => string): EvaluatedItem {
   return file === null
     ? item
@@ -48,7 +53,10 @@ export function needsOf({
   return shaped;
 }
 
-/** What the leader says of files that nobody has any more, and that are not made again for whoever cleans up. */
+/**
+ * Returns the leader's notes about dependencies whose artifacts are lost. A cleanup module runs
+ * without them instead of having them rebuilt.
+ */
 export function lostFilesOf({ needEnds = {} }: Execution): string[] {
   return Object.values(needEnds).flatMap(({ failures }) =>
     failures.filter((text) => /^the files of .* are lost$/s.test(text)),
@@ -60,7 +68,7 @@ type CommonHead = Pick<
   'driver' | 'timeoutMs' | 'graceMs' | 'exclusive' | 'effectful' | 'outputs' | 'outputsOnFailure'
 >;
 
-/** What commands and functions have in common. */
+/** Returns the fields of `JobHead` that come from the module's spec. */
 export function headOf(spec: ModuleSpec): CommonHead {
   const { timeoutMs, graceMs, effectful, outputsOnFailure } = spec;
   return {

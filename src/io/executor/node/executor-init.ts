@@ -5,26 +5,36 @@ import type { EvaluateEnv, RemarkOnEnv } from '../shared/environment.ts';
 import type { FileShelf } from './files.ts';
 
 export interface ExecutorInit {
-  /** Private to this node and this executor: what an earlier start left there is killed and removed. */
+  /**
+   * A directory that only this executor uses. Processes and files left in it by an earlier start
+   * are killed and deleted.
+   */
   readonly workDir: string;
   readonly nodeName: string;
   readonly nodeId: string;
   readonly observer: Observer;
   readonly clock: Clock;
   readonly registered?: Readonly<Record<string, ModuleFunction>>;
-  /** Without it, `env` is passed on as it is. */
+  /** Evaluates expressions in `env`. If it is omitted, `env` is passed on unchanged. */
   readonly evaluate?: EvaluateEnv;
-  /** What people should know of the values that a module reads, or ''. */
+  /** Returns a note for the user about the values that a module reads, or ''. */
   readonly remarkOn?: RemarkOnEnv;
   /**
-   * Most pooled processes at once; further functions of bundles wait. Each takes some 45 MB. Should be no less than the
-   * slots when functions mostly wait for something. @default 4 for each core
+   * The maximum number of pooled processes, which take about 45 MB each; further bundled functions
+   * wait. If functions mostly wait for I/O, it should be at least the number of slots.
+   * @default 4 per core
    */
   readonly maxPooled?: number;
-  /** Most launchers that the limits of the machine have room for. @default 64, and never more */
+  /**
+   * The maximum number of launchers that the system's resource limits allow.
+   * @default 64, which is also the upper bound
+   */
   readonly maxLaunchers?: number;
-  /** Blobs on this disk, for modules with files. Without it they cannot be executed. */
+  /** The local blob store. Modules with files cannot run without it. */
   readonly files?: FileShelf;
-  /** From SIGTERM (or the aborted signal) to SIGKILL. @default 5000 */
+  /**
+   * The time from SIGTERM, or from aborting a function's signal, to SIGKILL.
+   * @default 5000
+   */
   readonly graceMs?: number;
 }

@@ -1,11 +1,10 @@
 /**
- * Runs the modules that this node has claimed: commands and bundled functions in processes of the supervisor, functions
- * that the embedding program registered in this process. Decides nothing: what to start, cancel and report is the
- * runtime's business.
+ * Runs the modules that this node has claimed, each through the driver for its kind of action. The
+ * runtime decides what to start, cancel and report.
  *
- * Should the supervisor itself end, its modules are killed at once, they end with SUPERVISOR_LOST (as when the whole node
- * is lost), and the next execution starts a new one. Of a module that had ended the outcome stands: its files are here
- * already.
+ * If the supervisor dies, its modules are killed at once and fail with SUPERVISOR_LOST, which
+ * counts like the loss of the node. The next execution starts a new supervisor. A module that had
+ * already exited keeps its outcome, because the node has its files.
  */
 import { isSkeinError, type ErrorCode } from '../../../errors.ts';
 import { isExclusive } from '../../../core/cell/spec/policy.ts';
@@ -28,12 +27,13 @@ import { thrownMessage } from '../shared/thrown.ts';
 
 export interface ProcessExecutor extends Executor {
   /**
-   * Kills what an earlier start of this node left running, then starts the supervisor, rather than with the first
-   * module. A node opens no session before this is over: its modules may be executed elsewhere or here from then on,
-   * and an exclusive one must not go on beside that (PROTOCOL §4). Never rejects.
+   * Kills the processes left by an earlier start of this node, then starts the supervisor ahead of
+   * the first module. Never rejects. The node must not open a session before this finishes, because
+   * its modules may then run again, and an old exclusive execution must not overlap with a new one.
+   * See docs/internals/leases.md.
    */
   warmUp(): Promise<void>;
-  /** Process id of the supervisor, undefined while there is none. */
+  /** The supervisor's process ID, or undefined while there is none. */
   readonly supervisorPid: number | undefined;
 }
 
@@ -216,7 +216,10 @@ class NodeExecutor implements ProcessExecutor {
     active.done(outcome);
   }
 
-  /** For what never started: `done` is never called from inside `start`. */
+  /**
+   * Fails an execution that never started. The call is deferred because `start` must not call
+   * `done` synchronously.
+   */
   #refuse(active: Active, code: ErrorCode, message: string): void {
     const outcome = failedOutcome(active, code, message, this.#clock);
     this.#clock.defer(() => active.done(outcome));

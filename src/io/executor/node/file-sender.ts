@@ -1,6 +1,7 @@
 /**
- * The input files of an execution on their way to the supervisor: in its message when they are few; else a part each turn
- * of the loop before it, since one message with 100,000 would hold the node up while it is made.
+ * Prepares an execution's file lists for the supervisor. Short lists go in the `start` message.
+ * Long ones are sent ahead of it, one part per turn of the event loop, because encoding 100,000
+ * files at once would stall the node.
  */
 import type { BlobFile, BlobFolder } from '../../../core/cell/spec/types.ts';
 import type { Execution } from '../../../ports/executor.ts';
@@ -12,15 +13,18 @@ type Entries = readonly (BlobFile | BlobFolder)[];
 
 interface ToldFiles {
   readonly head: Pick<JobHead, 'inputs' | 'checkpoint'>;
-  /** To be told before the head; none when all is in it. */
+  /** The `files` messages to send before the head. It is empty if the head holds all files. */
   readonly before: Iterator<FilesHead>;
 }
 
-/** @param shelf throws when this node keeps no files; asked only when there are any. */
+/**
+ * @param shelf Returns the blob store, or throws if the node has none. It is called only if there
+ * are files.
+ */
 export function toldFiles(execution: Execution, shelf: () => FileShelf): ToldFiles {
   const { spec, checkpoint } = execution;
   const inputs = inputsWithItem(execution);
-  // Files first: that of a single one tells where it is.
+  // Files come before directories, because the first entry gives the path of a single-file input.
   const lists: Entries[] = inputs.map(({ files, folders = [] }) => [...files, ...folders]);
   if (spec.checkpoint !== undefined)
     lists.push([...checkpoint, ...(execution.checkpointFolders ?? [])]);
@@ -42,7 +46,7 @@ export function toldFiles(execution: Execution, shelf: () => FileShelf): ToldFil
   };
 }
 
-/** @param shelf as above. */
+/** Returns the `caches` field of the head, with each archive resolved to a local path. */
 export function toldCaches(
   { caches }: Execution,
   shelf: () => FileShelf,

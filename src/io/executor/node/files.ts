@@ -1,4 +1,7 @@
-/** The node's side of a module's files: blobs to places on the disk, and what was taken from its folder to blobs. */
+/**
+ * The node's side of a module's files: it resolves input blobs to paths, and stores outputs, logs,
+ * caches and checkpoints as blobs.
+ */
 import { readdirSync, renameSync, rmSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import path from 'node:path';
@@ -28,11 +31,14 @@ import { namedPath } from '../workdir/find-outputs.ts';
 
 const TAKEN = 'taken-';
 
-/** Blobs on this disk. */
+/** The executor's view of the local blob store. */
 export interface FileShelf {
-  /** Absolute path of a blob that is here. */
+  /** Returns the absolute path of a local blob. */
   pathOf(cid: Cid): string;
-  /** Makes blobs of files, which are moved away. @returns what each became, in order. @throws SkeinError BLOB_… */
+  /**
+   * Moves files into the store, and returns their blobs in the same order.
+   * @throws SkeinError BLOB_…
+   */
   takeFiles(files: readonly string[]): Promise<readonly Named[]>;
   takeBytes(bytes: Uint8Array): Promise<Named>;
 }
@@ -42,7 +48,10 @@ interface Named {
   readonly size: number;
 }
 
-/** @param shelf throws when this node keeps no files; asked only for one. */
+/**
+ * @param shelf Returns the blob store, or throws if the node has none. It is not called for a
+ * directory.
+ */
 export function placedFile(entry: BlobFile | BlobFolder, shelf: () => FileShelf): PlacedFile {
   const { path: where, marks, link } = entry;
   return {
@@ -54,14 +63,17 @@ export function placedFile(entry: BlobFile | BlobFolder, shelf: () => FileShelf)
   };
 }
 
-/** The file that an item is comes like an input. */
+/** Returns the execution's inputs, plus its `foreach` item if that is a file. */
 export function inputsWithItem({ inputs, item }: Execution): readonly ExecutionInput[] {
   return item === undefined || item.file === null
     ? inputs
     : [...inputs, { variable: ITEM_PATH_VARIABLE, single: true, files: [item.file] }];
 }
 
-/** A pattern that names one file gives that file; any other, and one that names a folder, gives a tree, however many files that has. */
+/**
+ * Whether a pattern names exactly one file. Any other output is stored as a tree, even if it has
+ * only one file.
+ */
 function namesOne(pattern: string, [first]: readonly TakenFile[]): boolean {
   return first !== undefined && !isFolder(first) && first.path === namedPath(pattern);
 }
@@ -71,7 +83,8 @@ function isFolder({ taken }: TakenFile): boolean {
 }
 
 /**
- * @param line the supervisor's word of a checkpoint. @param shelf undefined: it is not wanted. @returns all of its files in one tree.
+ * Stores the files of a `checkpoint` message as one tree.
+ * @param shelf If it is undefined, the files are discarded.
  * @throws SkeinError BLOB_…
  */
 export async function recordCheckpoint(
@@ -101,14 +114,14 @@ async function moved<T>(
       ),
     );
   } finally {
-    // Also of what could not be kept: on a full disk it would keep it full.
+    // Delete the files even if storing them failed, or they would keep a full disk full.
     await rm(folder, { recursive: true, force: true });
   }
 }
 
 /**
- * A folder or a file, out of the folder of the supervisor, which the next one removes should this one end: what its modules had finished is
- * not lost with it. At once, so that no supervisor can begin before.
+ * Moves a file or directory out of the supervisor's directory, which the next supervisor deletes if
+ * this one dies. The move is synchronous, so that no new supervisor can start first.
  */
 function keptFolder(taken: string): string {
   const supervisor = path.dirname(taken);
@@ -120,13 +133,19 @@ function keptFolder(taken: string): string {
   return folder;
 }
 
-/** What an earlier process of this node had taken and not recorded. Before the first execution. */
+/**
+ * Deletes the files that an earlier start of this node staged but did not store. Call it before the
+ * first execution.
+ */
 export function clearTaken(workDir: string): void {
   for (const name of readdirSync(workDir))
     if (name.startsWith(TAKEN)) rmSync(path.join(workDir, name), { recursive: true, force: true });
 }
 
-/** The outcome with its files and its log. Never rejects: files that cannot be kept are a failure, a log is not. */
+/**
+ * Stores an execution's outputs and log, and returns the outcome with their references. Never
+ * rejects. Failing to store outputs fails the module; failing to store the log does not.
+ */
 export async function recordAll(
   outcome: Outcome,
   taken: readonly TakenFile[],
@@ -135,7 +154,7 @@ export async function recordAll(
   shelf: FileShelf,
   observer: Observer,
 ): Promise<Outcome> {
-  // Both are out of the supervisor's folder before this gives way for the first time.
+  // Both calls move their files out of the supervisor's directory before the first await.
   const [log, files] = await Promise.allSettled([
     kept === undefined ? undefined : recordLog(kept, shelf),
     outputs.length === 0
@@ -154,7 +173,7 @@ export async function recordAll(
     });
   if (files.status === 'fulfilled')
     return files.value === undefined ? whole : { ...whole, files: files.value };
-  // Why it failed matters more than what it left.
+  // If the module had already failed, its own error matters more than this one.
   if (!outcome.ok) return whole;
   const code = codeOfFailure(files.reason);
   const message = clipText(messageOf(files.reason), ERROR_MESSAGE_BYTES_MAX);
@@ -167,13 +186,16 @@ export async function recordAll(
   };
 }
 
-/** Tells what became of each. Never rejects: without them later runs take longer, and that is all. */
+/**
+ * Stores the packed caches and reports the result of each. Never rejects, because a missing cache
+ * only slows later runs.
+ */
 export async function recordCaches(
   { caches = [] }: Execution,
   cached: readonly CachedHead[],
   shelf: () => FileShelf,
 ): Promise<void> {
-  // All are out of the supervisor's folder before this gives way for the first time.
+  // Move all archives out of the supervisor's directory before the first await.
   const moved = cached.map(({ archive, ...told }) => ({
     ...told,
     archive: archive === '' ? '' : keptFolder(archive),
@@ -193,7 +215,7 @@ export async function recordCaches(
   }
 }
 
-/** Of what failed there may be some outputs, and no others. */
+/** Returns the outputs to record. A failed module may have produced only some of them. */
 function leftOf(
   outputs: readonly OutputSpec[],
   { ok }: Outcome,
@@ -224,7 +246,7 @@ async function namedFiles(
 ): Promise<Record<string, FilesRef>> {
   for (const { path: where } of files)
     if (!isSafePath(where)) throw new Error(`${JSON.stringify(where)} is no path of an output`);
-  // The same file may be part of several outputs.
+  // One file may belong to several outputs.
   const taken = [...new Set(files.flatMap((file) => (isFolder(file) ? [] : [file.taken])))];
   const named = await shelf.takeFiles(taken).catch((error: unknown) => refuseWritten(error, files));
   const blobOf = new Map(taken.map((file, at) => [file, named[at]!]));
@@ -236,7 +258,10 @@ async function namedFiles(
   return refs;
 }
 
-/** Who takes files in knows them by where they lie, the module by what it called them. */
+/**
+ * Rethrows an error from the blob store, replacing its staging path with the path that the module
+ * used.
+ */
 function refuseWritten(error: unknown, files: readonly TakenFile[]): never {
   const written = isSkeinError(error, 'MODULE_OUTPUT')
     ? files.find(({ taken }) => taken === error.data['file'])
@@ -290,7 +315,10 @@ async function refOf(
   };
 }
 
-/** A full disk is the node's fault, not the module's. */
+/**
+ * Returns the error code for outputs that could not be stored. A full or failing disk is the node's
+ * fault.
+ */
 function codeOfFailure(error: unknown): ErrorCode {
   return isSkeinError(error, 'BLOB_DISK_FULL') || isSkeinError(error, 'BLOB_STORE_FAILED')
     ? 'NODE_EXHAUSTED'

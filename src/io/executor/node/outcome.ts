@@ -1,4 +1,7 @@
-/** From the last message of an execution to what is recorded. The message may come from code that is not ours. */
+/**
+ * Converts an execution's `end` message into its outcome. User code may have written the message,
+ * so every field is checked.
+ */
 import { errorCodes } from '../../../errors.ts';
 import type { Outcome } from '../../../core/cell/spec/types.ts';
 import { ERROR_MESSAGE_BYTES_MAX, TAIL_BYTES_MAX } from '../shared/limits.ts';
@@ -8,13 +11,15 @@ import { clipText } from '../shared/tail.ts';
 import { checkValues } from '../shared/values.ts';
 
 export interface Times {
-  /** Wall ms at which the execution was handed to the executor. */
+  /** The wall-clock time, in milliseconds, at which the executor received the execution. */
   readonly startedAt: number;
-  /** Whole ms since then. */
+  /** The time since `startedAt`, in whole milliseconds. */
   readonly durationMs: number;
 }
 
-/** @param times taken by the node; the part that was spent waiting for a process is taken off. */
+/**
+ * @param times The times that the node measured. Time spent waiting for a process is subtracted.
+ */
 export function outcomeOfLine(line: Line, times: Times): Outcome {
   let head: Partial<Record<keyof EndHead, unknown>>;
   let body: unknown;
@@ -39,7 +44,7 @@ export function outcomeOfLine(line: Line, times: Times): Outcome {
   return { ok: true, values: checked.values, error: null, exitCode, tail, ...own };
 }
 
-/** A failure says it with its error. */
+/** Adds a note to an outcome. For a module's failure, the note is appended to the error message. */
 export function withRemark(outcome: Outcome, remark: string): Outcome {
   const { error } = outcome;
   if (remark === '') return outcome;

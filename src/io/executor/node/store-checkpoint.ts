@@ -1,4 +1,4 @@
-/** A copy that the supervisor made of a checkpoint becomes blobs. */
+/** Stores a checkpoint that the supervisor has copied as blobs. */
 import type { FilesRef } from '../../../core/cell/spec/types.ts';
 import type { Execution } from '../../../ports/executor.ts';
 import type { Note } from '../../../ports/observer.ts';
@@ -7,7 +7,7 @@ import type { Line } from '../shared/lines.ts';
 
 interface Checkpointed {
   readonly execution: Execution;
-  /** One at a time: those that come meanwhile are left out. */
+  /** Whether a checkpoint is being stored. Others that arrive meanwhile are discarded. */
   checkpointing: boolean;
 }
 
@@ -17,7 +17,10 @@ interface CheckpointSink<T> {
   readonly notify: (note: Note) => void;
 }
 
-/** @param active undefined: nobody wants it any more. What cannot be stored is one checkpoint fewer; the module goes on. */
+/**
+ * Stores a checkpoint. A failure is only logged, and the module continues.
+ * @param active If it is undefined, the execution has ended and the checkpoint is discarded.
+ */
 export async function keepCheckpoint<T extends Checkpointed>(
   line: Line,
   active: T | undefined,

@@ -1,6 +1,6 @@
 /**
- * The executions that processes of the supervisor carry out: commands and bundled functions. Tells the supervisor what to
- * start and stop, and makes of what it answers the outcome.
+ * The node's side of the executions that run in the supervisor. It sends start and cancel messages,
+ * and builds each outcome from the supervisor's replies.
  */
 import { rm } from 'node:fs';
 import { availableParallelism } from 'node:os';
@@ -36,13 +36,13 @@ import { headOf } from './execution-message.ts';
 import { toldCaches, toldFiles } from './file-sender.ts';
 import { commandFolder } from '../workdir/working-directory.ts';
 
-/** An execution with less on the disk is not what fills it. */
+/** An execution that uses less disk space than this is never blamed for a full disk. */
 const LARGEST_BYTES_MIN = 1024 * 1024;
 
 export interface SupervisedEvents {
-  /** It has ended, whatever the outcome. */
+  /** Is called when an execution has ended, successfully or not. */
   readonly ended: (active: Active, outcome: Outcome) => void;
-  /** Begins one that had to wait until a supervisor that ended was cleared away. */
+  /** Starts an execution that was parked while a dead supervisor's processes were killed. */
   readonly begin: (active: Active) => void;
   readonly supervisorStarted: () => void;
 }
@@ -51,9 +51,9 @@ export class Supervised {
   readonly #init: ExecutorInit;
   readonly #events: SupervisedEvents;
   readonly #link: SupervisorLink;
-  /** By message id. */
+  /** The executions sent to the supervisor, by message ID. */
   readonly #told = new Map<number, Active>();
-  /** Came while a supervisor that ended was being cleared away. */
+  /** The executions that arrived while a dead supervisor's processes were being killed. */
   readonly #parked = new Set<Active>();
   #deadline = Number.POSITIVE_INFINITY;
 
@@ -72,17 +72,17 @@ export class Supervised {
     });
   }
 
-  /** Process id of the supervisor, undefined while there is none. */
+  /** The supervisor's process ID, or undefined while there is none. */
   get pid(): number | undefined {
     return this.#link.pid;
   }
 
-  /** Kills what an earlier start of this node left running. */
+  /** Kills the processes left by an earlier start of this node. */
   async clearPast(): Promise<void> {
     await this.#link.clearPast();
   }
 
-  /** Starts the supervisor if there is none. @returns false when there can be none now. */
+  /** Starts the supervisor if there is none. Returns false if it cannot be started now. */
   ensure(): boolean {
     if (this.#link.pid !== undefined) return true;
     if (!this.#link.ensure()) return false;
@@ -91,13 +91,19 @@ export class Supervised {
     return true;
   }
 
-  /** Where the files of an execution will be. @throws SkeinError NODE_EXHAUSTED */
+  /**
+   * Returns the directory that will hold an execution's files.
+   * @throws SkeinError NODE_EXHAUSTED
+   */
   folderOf(id: number): string {
     this.requireSupervisor();
     return commandFolder(this.#link.folder, id);
   }
 
-  /** While a supervisor that ended is cleared away nothing can begin: keeps it for later. @returns whether it did. */
+  /**
+   * Postpones an execution if a dead supervisor's processes are still being killed. Returns whether
+   * it did.
+   */
   park(active: Active): boolean {
     if (!this.#link.clearing) return false;
     this.#parked.add(active);
@@ -144,15 +150,16 @@ export class Supervised {
 
   #cancel(active: Active, word: CancelHead): void {
     const { code } = word;
-    // A second word to stop it, as the leader says until it is heard, must not take away what it printed.
+    // The leader repeats a cancellation until it gets a result. A repeat must not discard the log
+    // that is being stored.
     if (active.recording === 'output') return;
-    // The supervisor has forgotten it.
+    // The supervisor has already finished this execution, so fail it here.
     if (active.recording === 'files')
       this.#init.clock.defer(
         () => this.#told.has(active.id) && this.#fail(active, code, stopMessage(code, 0)),
       );
     else if (this.#parked.delete(active)) this.#fail(active, code, stopMessage(code, 0));
-    // The supervisor does not know it yet.
+    // The supervisor has not received this execution yet, so remember the cancellation.
     else if (active.telling !== undefined)
       active.telling.stop = joinedStop(active.telling.stop, word);
     else this.#link.send('cancel', active.id, JSON.stringify(word));
@@ -169,27 +176,28 @@ export class Supervised {
     });
   }
 
-  /** Whether the deadline of exclusive modules has passed. */
+  /** Whether the fence deadline has passed. */
   get fenced(): boolean {
     return this.#init.clock.now() >= this.#deadline;
   }
 
   setFenceDeadline(monotonicMs: number): void {
-    // As those that run are killed when it passes: one that has not begun must not begin under a later word.
+    // If the old deadline has passed, running exclusive modules were killed, so a new deadline must
+    // not let waiting ones start.
     const passed = this.fenced;
     this.#deadline = monotonicMs;
     for (const active of this.#parked) {
       if (passed && isExclusive(active.execution.spec) && this.#parked.delete(active))
         this.#fail(active, 'MODULE_FENCED', stopMessage('MODULE_FENCED', 0));
     }
-    // Of one whose files are being told the supervisor did not know when it passed.
+    // The supervisor cannot fence an execution whose inputs are still being sent, so do it here.
     for (const { telling, execution } of this.#told.values())
       if (passed && telling !== undefined && isExclusive(execution.spec))
         telling.stop = joinedStop(telling.stop, { mode: 'now', code: 'MODULE_FENCED' });
     if (this.#link.pid !== undefined) this.#sendDeadline();
   }
 
-  /** Kills all of them and ends the supervisor. */
+  /** Kills all supervised executions and stops the supervisor. */
   stopAll(done: () => void): void {
     this.#link.stop(() => {
       for (const active of [...this.#told.values(), ...this.#parked])
@@ -199,15 +207,15 @@ export class Supervised {
     });
   }
 
-  // ── To the supervisor ──────────────────────────────────────────────────────────────────────────────────────────
+  // ── Messages to the supervisor ──
 
-  /** @param before goes first, a part each turn. */
+  /** Sends the `files` messages in `before`, one per turn of the event loop, and then `start`. */
   #send(active: Active, before: Iterator<FilesHead>, head: JobHead, body: string): void {
     const { id } = active;
     this.#told.set(id, active);
     this.#link.hold(true);
     const next = ({ done, value }: IteratorResult<FilesHead>): void => {
-      // The supervisor was lost.
+      // The execution has already failed because the supervisor died.
       if (this.#told.get(id) !== active) return;
       if (done !== true) {
         active.telling ??= { stop: '' };
@@ -239,7 +247,7 @@ export class Supervised {
     return this.#init.files;
   }
 
-  // ── From the supervisor ────────────────────────────────────────────────────────────────────────────────────────
+  // ── Messages from the supervisor ──
 
   #onLine(line: Line): void {
     if (line.kind === 'ready') {
@@ -264,7 +272,9 @@ export class Supervised {
     else if (line.kind === 'end') this.#onEnd(active, line);
   }
 
-  /** Where no files are kept there is no log but the tail. */
+  /**
+   * Returns the log file to store. A node without a blob store deletes it and keeps only the tail.
+   */
   #takenLog(kept: KeptLog): KeptLog | undefined {
     if (this.#init.files !== undefined) return kept;
     rm(kept.path, { force: true }, () => undefined);
@@ -279,7 +289,8 @@ export class Supervised {
     const hasFiles = outcome.ok ? outputs.length > 0 : active.taken.length > 0;
     if (!hasFiles && kept === undefined && cached.length === 0)
       return this.#finish(active, outcome);
-    // Until its files are blobs it runs on: it can be cancelled, and another cannot take its fence.
+    // The execution counts as running until its files are stored, so it can be cancelled and its
+    // fence cannot be reused.
     active.recording = hasFiles ? 'files' : 'output';
     const caches = recordCaches(active.execution, cached, () => this.shelf);
     const files = recordAll(
@@ -307,9 +318,10 @@ export class Supervised {
   }
 
   #onSupervisorLost(why: string, couldWork: boolean): void {
-    // One that could not even begin has executed nothing: the node lacks what it takes.
+    // A supervisor that failed to start has run nothing, which means that the node lacks resources.
     const code = couldWork ? 'SUPERVISOR_LOST' : 'NODE_EXHAUSTED';
-    // Of one that had ended only its files are missing, and they lie where the supervisor has no part in them.
+    // An execution that has already exited is unaffected, because its files have left the
+    // supervisor's directory.
     for (const active of this.#told.values())
       if (active.recording === '') this.#fail(active, code, why);
     const parked = [...this.#parked];
@@ -317,7 +329,7 @@ export class Supervised {
     for (const active of parked) this.#events.begin(active);
   }
 
-  // ── Ends ───────────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Ending executions ──
 
   #fail(active: Active, code: ErrorCode, message: string): void {
     this.#finish(active, failedOutcome(active, code, message, this.#init.clock));

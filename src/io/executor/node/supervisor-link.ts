@@ -1,4 +1,7 @@
-/** The node's side of the supervisor: starts it when it is needed, writes to it, and says when it is gone. */
+/**
+ * The node's connection to the supervisor. It starts the process on demand, exchanges messages with
+ * it, and reports its death.
+ */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { createHash, randomBytes } from 'node:crypto';
@@ -19,11 +22,14 @@ import { clipText } from '../shared/tail.ts';
 import { supervisorFolder } from '../workdir/working-directory.ts';
 import { sweepDrivers } from '../drivers/registry.ts';
 
-/** After so many supervisors in a row that did not get ready, the next one is tried only after a while. */
+/**
+ * After this many consecutive supervisors have died before becoming ready, the next start waits for
+ * RETRY_MS.
+ */
 const FAILURES_MAX = 3;
 const RETRY_MS = 2_000;
 const STDERR_BYTES_MAX = 2_000;
-/** From asking it to end to killing it. */
+/** The time that the supervisor gets to exit after `stop` before it is killed. */
 const STOP_MS = 5_000;
 
 export interface SupervisorLinkInit {
@@ -33,7 +39,9 @@ export interface SupervisorLinkInit {
   readonly graceMs: number;
   readonly now: () => number;
   readonly onLine: (line: Line) => void;
-  /** Called once for each supervisor that ended unasked, after its modules were killed. */
+  /**
+   * Is called once for each supervisor that died unexpectedly, after its modules have been killed.
+   */
   readonly onLost: (why: string, couldWork: boolean) => void;
   readonly notify: (note: Note) => void;
 }
@@ -56,7 +64,7 @@ export class SupervisorLink {
   #held = false;
   #ready = false;
   #onStopped: (() => void)[] = [];
-  /** Why it cannot be started at the moment. */
+  /** The reason the supervisor cannot be started at the moment. */
   problem = '';
 
   constructor(init: SupervisorLinkInit) {
@@ -67,17 +75,22 @@ export class SupervisorLink {
     return this.#state === 'running' ? this.#child?.pid : undefined;
   }
 
-  /** One has ended and its modules are being killed: `onLost` is called in a moment, then `ensure` may be. */
+  /**
+   * Whether a dead supervisor's modules are being killed. `ensure` fails until `onLost` is called.
+   */
   get clearing(): boolean {
     return this.#state === 'clearing';
   }
 
-  /** Where the supervisor that runs keeps the folders of its commands. */
+  /** The running supervisor's directory, which holds the directories of its executions. */
   get folder(): string {
     return supervisorFolder(this.#workDir, this.#boot);
   }
 
-  /** Kills what an earlier process on this work folder left running. Before the first `ensure`. */
+  /**
+   * Kills the processes left by an earlier node that used this `workDir`. Call it before the first
+   * `ensure`.
+   */
   async clearPast(): Promise<void> {
     const { workDir, notify } = this.#init;
     if (!existsSync(workDir)) return;
@@ -104,7 +117,10 @@ export class SupervisorLink {
       });
   }
 
-  /** Starts the supervisor if there is none. @returns false when there can be none now; `problem` says why. */
+  /**
+   * Starts the supervisor if there is none. Returns false, and sets `problem`, if it cannot be
+   * started now.
+   */
   ensure(): boolean {
     if (this.#state === 'running') return true;
     if (this.#state !== 'idle') {
@@ -127,14 +143,14 @@ export class SupervisorLink {
     this.#writer?.send(kind, id, head, body);
   }
 
-  /** Whether the process must stay alive for the supervisor's sake. */
+  /** Sets whether the supervisor keeps this process's event loop alive. */
   hold(held: boolean): void {
     if (held === this.#held) return;
     this.#held = held;
     this.#applyHold();
   }
 
-  /** Kills all modules and ends the supervisor. Idempotent. */
+  /** Kills all modules and stops the supervisor. It is safe to call repeatedly. */
   stop(done: () => void): void {
     if (this.#state === 'stopped') {
       done();
@@ -222,7 +238,10 @@ export class SupervisorLink {
     stderr?.unref?.();
   }
 
-  /** @param isKilled else it may have ended by itself, since it could not begin. */
+  /**
+   * Handles the supervisor's exit.
+   * @param isKilled Whether a signal killed it. If not, it may have failed to start.
+   */
   #ended(child: ChildProcess, how: string, isKilled = false): void {
     if (child !== this.#child) return;
     this.#child = undefined;
@@ -261,7 +280,7 @@ export class SupervisorLink {
   }
 }
 
-/** Marks the processes of one work folder. */
+/** Returns the prefix of the marks of all processes started from this `workDir`. */
 function scopeOf(workDir: string): string {
   return createHash('sha256').update(workDir).digest('hex').slice(0, 16);
 }

@@ -1,6 +1,7 @@
 /**
- * How much memory executions take, and whose process the system has ended since none was left. Nobody tells that of a process
- * that is gone, so processes are looked at while they live: often while they are young, and never for more than 2 % of the time.
+ * Measures the memory use of executions, and attributes OOM kills to them. The system keeps neither
+ * fact about a process that has exited, so processes are sampled while they run: more often while
+ * they are young, and for at most 2 % of the time.
  */
 import { writeFileSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
@@ -8,26 +9,29 @@ import { textOf } from '../../process-limits.ts';
 import { oomKillCounter } from './oom-kills.ts';
 import { ProcessTable, type ProcessRow, type TreeQuery } from './process-table.ts';
 
-/** What ends sooner is not looked at. */
+/** Executions shorter than this are never sampled. */
 const FIRST_LOOK_MS = 50;
 const LOOK_MS_MAX = 1_000;
-/** The next look comes when the youngest execution is older by this share of its age. */
+/** The delay until the next sample, as a fraction of the age of the youngest execution. */
 const AGE_SHARE = 0.25;
 const COST_SHARE = 50;
-/** A process that the system has ended for want of memory is gone so much later at most. */
+/** Longest time between an OOM kill being counted and the victim leaving the process table. */
 const GOING_MS = 5_000;
-/** It had at least so much. */
+/** Smaller processes are never considered victims of the OOM killer. */
 const VICTIM_BYTES_MIN = 32 * 1024 * 1024;
 
-/** What is known of one execution. */
+/** The memory measurements of one execution. */
 export class MemoryUse {
   readonly tree: Pick<TreeQuery, 'groups' | 'known'>;
   readonly since = performance.now();
-  /** Most that its processes had at one time, bytes; 0 = not known. */
+  /** The highest combined memory use of the execution's processes in bytes, or 0 if unknown. */
   peak = 0;
-  /** The system has ended one of its processes for want of memory. */
+  /** Whether the OOM killer has killed one of the execution's processes. */
   starved = false;
-  /** What the system calls the peak of its processes is its own: no other execution was in them before. */
+  /**
+   * Whether the kernel's peak counter (VmHWM) covers only this execution, and not an earlier one in
+   * the same process.
+   */
   isFresh: boolean;
 
   constructor(group: number, isFresh: boolean) {
@@ -36,7 +40,7 @@ export class MemoryUse {
   }
 }
 
-/** What is told of it with the end. */
+/** Returns the `memory` field of the `end` message, which is omitted if the peak is unknown. */
 export function memoryOf(use: Pick<MemoryUse, 'peak'> | undefined): { readonly memory?: number } {
   return use === undefined || use.peak === 0 ? {} : { memory: use.peak };
 }
@@ -44,9 +48,9 @@ export function memoryOf(use: Pick<MemoryUse, 'peak'> | undefined): { readonly m
 export class MemoryWatch {
   readonly #uses = new Set<MemoryUse>();
   readonly #countKills: () => number;
-  /** The last look, while there is anything to look at. */
+  /** The previous sample. It is dropped when no execution is being watched. */
   #before: { readonly rows: readonly ProcessRow[]; readonly kills: number } | undefined;
-  /** Kills that were counted while it was not known yet whom they met, and until when that is asked. */
+  /** The OOM kills not yet attributed to an execution, and the time at which to stop trying. */
   #owed = { kills: 0, until: Infinity };
   #timer: NodeJS.Timeout | undefined;
   #dueAt = Infinity;
@@ -55,7 +59,10 @@ export class MemoryWatch {
     this.#countKills = countKills;
   }
 
-  /** @param group of its processes. @param isFresh no other execution was in it before. */
+  /**
+   * Starts watching a process group.
+   * @param isFresh Whether no earlier execution ran in the group.
+   */
   begin(group: number, isFresh = true): MemoryUse {
     const use = new MemoryUse(group, isFresh);
     this.#uses.add(use);
@@ -63,7 +70,10 @@ export class MemoryWatch {
     return use;
   }
 
-  /** The execution has ended. @param isKilled by SIGKILL. */
+  /**
+   * Stops watching an execution that has ended.
+   * @param isKilled Whether it died of SIGKILL.
+   */
   end(use: MemoryUse, isKilled: boolean): void {
     const isYoung = performance.now() - use.since < FIRST_LOOK_MS;
     if (!isYoung && this.#isOwed()) {
@@ -74,7 +84,7 @@ export class MemoryWatch {
     if (this.#uses.size === 0) this.#before = undefined;
   }
 
-  /** Whether the system has ended somebody of whom nothing is known yet. */
+  /** Whether an OOM kill has happened that is not yet attributed to an execution. */
   #isOwed(): boolean {
     if (this.#before === undefined) return false;
     return this.#owed.kills > 0 || this.#countKills() > this.#before.kills;
@@ -94,7 +104,8 @@ export class MemoryWatch {
     const before = process.cpuUsage();
     const ages = Array.from(this.#uses, ({ since }) => now - since);
     if (ages.length === 0) return;
-    // Functions come and go in less than a millisecond, and there is always one.
+    // Skip the sample if all executions are young. A stream of sub-millisecond functions would
+    // otherwise be sampled constantly.
     if (Math.max(...ages) >= FIRST_LOOK_MS) this.#look();
     const { user, system } = process.cpuUsage(before);
     const costMs = (user + system) / 1_000;
@@ -116,7 +127,10 @@ export class MemoryWatch {
     this.#before = { rows: withMost(rows, table.rows), kills };
   }
 
-  /** The system ends the largest processes. Those of others come and go, and say nothing. */
+  /**
+   * Attributes OOM kills to the largest vanished processes of executions, since the OOM killer
+   * picks the largest. Unrelated processes are ignored.
+   */
   #blame(gone: readonly ProcessRow[]): void {
     const uses = [...this.#uses];
     const victims = gone
@@ -134,7 +148,10 @@ function has({ known }: MemoryUse['tree'], { pid, startedAt }: ProcessRow): bool
   return known.get(pid) === startedAt;
 }
 
-/** With what each had at most: one that is on its way out has given it back. */
+/**
+ * Returns the current rows with each process's highest memory use, because a dying process has
+ * already released its memory.
+ */
 function withMost(before: readonly ProcessRow[], now: readonly ProcessRow[]): ProcessRow[] {
   const known = new Map(before.map((row) => [row.pid, row]));
   return now.map((row) => {
@@ -143,7 +160,7 @@ function withMost(before: readonly ProcessRow[], now: readonly ProcessRow[]): Pr
   });
 }
 
-/** @returns undefined where there is none, or none now. */
+/** Returns the process table, or undefined if it cannot be read. */
 function processesNow(): ProcessTable | undefined {
   try {
     return new ProcessTable();
@@ -169,23 +186,23 @@ function measure(use: MemoryUse, rows: readonly ProcessRow[]): void {
     const sizeOf = (name: string): number =>
       1024 * Number(new RegExp(`^${name}:\\s*(\\d+) kB$`, 'm').exec(status)?.[1] ?? 0);
     own += sizeOf('RssAnon') + sizeOf('VmSwap');
-    // Programs and libraries are there once, whoever uses them.
+    // Executables and libraries are shared between processes, so count them only once.
     shared = Math.max(shared, sizeOf('RssFile') + sizeOf('RssShmem'));
     if (use.isFresh) use.peak = Math.max(use.peak, sizeOf('VmHWM'));
     else forgetPeak(pid);
   }
-  // Of those that are gone nobody asks any more, and a build starts very many.
+  // Forget processes that have exited, because a build may start very many.
   const living = new Set(rows.map(({ pid }) => pid));
   for (const pid of use.tree.known.keys()) if (!living.has(pid)) use.tree.known.delete(pid);
   use.isFresh = true;
   use.peak = Math.max(use.peak, own + shared);
 }
 
-/** From now on the system tells what the process has at most from now on. */
+/** Resets the kernel's peak memory counter of a process. */
 function forgetPeak(pid: number): void {
   try {
     writeFileSync(`/proc/${pid}/clear_refs`, '5');
   } catch {
-    // It has ended, or what it had before counts.
+    // The process has exited, or the reset failed and its earlier peak will count.
   }
 }

@@ -1,10 +1,10 @@
-/** How often the system has ended a process since no memory was left for it. */
+/** Reads the kernel's count of processes killed by the OOM killer. */
 import { join } from 'node:path';
 import { textOf } from '../../process-limits.ts';
 
 /**
- * Where Linux counts them: for the service or the container that this process is in, which is best, since its modules are in
- * it too; else for the whole machine.
+ * Returns the files in which Linux counts OOM kills, best first. This process's cgroup is best
+ * because its modules are in it too; the last resort is the count for the whole system.
  */
 function countersOf(groups: string): string[] {
   const unified = /^0::(.*)$/m.exec(groups)?.[1] ?? '/';
@@ -12,20 +12,23 @@ function countersOf(groups: string): string[] {
   return [
     join('/sys/fs/cgroup', unified, 'memory.events'),
     join('/sys/fs/cgroup/memory', memory, 'memory.oom_control'),
-    // In a container its own group may be at the top.
+    // Inside a container, the process's own cgroup may be mounted as the root.
     '/sys/fs/cgroup/memory.events',
     '/sys/fs/cgroup/memory/memory.oom_control',
     '/proc/vmstat',
   ];
 }
 
-/** @returns undefined where nobody counts them. */
+/** Returns the count in a file, or undefined if the file has none. */
 function killsIn(file: string): number | undefined {
   const found = /^oom_kill (\d+)$/m.exec(textOf(file))?.[1];
   return found === undefined ? undefined : Number(found);
 }
 
-/** @returns a function that gives their number; it is always 0 where nobody counts them. */
+/**
+ * Returns a function that reads the number of OOM kills. The number is always 0 on systems that do
+ * not count them.
+ */
 export function oomKillCounter(files = countersOf(textOf('/proc/self/cgroup'))): () => number {
   const file = files.find((each) => killsIn(each) !== undefined);
   return () => (file === undefined ? 0 : (killsIn(file) ?? 0));

@@ -1,17 +1,20 @@
 /**
- * Node.js raises its soft limit of open files as it starts, as far as it may, and all that it starts inherits that. Programs
- * that close each possible file at their start get very slow then, so commands get the limit back that the node was
- * started with. Whoever started the node still has it.
+ * Finds the soft limit on open files that the node was started with, so that commands can get it
+ * back. Node.js raises that limit to the maximum at startup and its children inherit it, which
+ * makes programs that close every possible descriptor very slow. The node's parent process still
+ * has the original limit.
  */
 import { limitsOf, textOf } from '../../process-limits.ts';
 
-/** What systemd gives a service that says nothing of it; the manager's own limits are other ones. */
+/**
+ * The default limits of a systemd service. They differ from the limits of systemd's own process.
+ */
 const SERVICE_SOFT = 1024;
 const SERVICE_HARD = 524_288;
-/** Wrappers around wrappers. */
+/** The number of nested wrapper processes, such as npm, to look through. */
 const ANCESTORS_MAX = 8;
 
-/** @returns 0 when the limit is as it was, or nobody can tell how it was. */
+/** Returns the original soft limit, or 0 if it is unchanged or cannot be determined. */
 export function openFilesAtStart(): number {
   const own = limitsOf('self').openFiles;
   if (own === undefined) return 0;
@@ -21,7 +24,8 @@ export function openFilesAtStart(): number {
     const limit = limitsOf(pid).openFiles;
     if (limit === undefined || limit.hard !== own.hard) return 0;
     if (limit.soft < own.soft) return limit.soft;
-    // Another Node.js, as npm or the wrapper of an old version, has raised its own.
+    // Look further up only if the parent is also Node.js (npm, or an old version's wrapper), which
+    // has raised its own limit.
     if (!/^(?:node|npm|npx|MainThread)/.test(name)) return 0;
     pid = Number(/^PPid:\s*(\d+)$/m.exec(textOf(`/proc/${pid}/status`))?.[1] ?? 0);
   }

@@ -1,13 +1,14 @@
 /**
- * What one execution prints, as it comes: its last bytes in memory, and all of it in a file, once there is more than the
- * tail shows or somebody might want to read it while it runs. An execution that prints nothing, or little and ends soon,
- * has no file. Beginning and end are kept:
+ * Records the stdout and stderr of one execution. The tail is kept in memory. A file is created
+ * once the output outgrows the tail or might be read live, so an execution that prints little and
+ * ends quickly has none. The beginning and the end are kept:
  *
  *     l7        the first LOG_HEAD_BYTES
- *     l7.1 …    what follows, in segments; the oldest go when enough newer ones are there
+ *     l7.1 …    the rest, in segments; the oldest is deleted once there are enough newer ones
  *
- * At the end they become one file. The process waits (its pipe is not read) while too much waits for the disk. A disk
- * that takes no more ends the log, not the module: its tail goes on.
+ * The files are joined when the execution ends. While too much output is waiting for the disk, the
+ * pipe is not read and the process blocks. A write error ends the log but not the module, and the
+ * tail is still kept.
  */
 import { open, rm, type FileHandle } from 'node:fs/promises';
 import { cutMark } from '../../../core/lib/log-mark.ts';
@@ -22,7 +23,7 @@ import { Tail } from '../shared/tail.ts';
 
 export interface LogSizes {
   readonly headBytes: number;
-  /** A multiple of the next one. */
+  /** Must be a multiple of `segmentBytes`. */
   readonly endBytes: number;
   readonly segmentBytes: number;
   readonly pendingBytesMax: number;
@@ -35,10 +36,10 @@ export const logSizes: LogSizes = {
   pendingBytesMax: LOG_PENDING_BYTES_MAX,
 };
 
-/** Where to read what has been printed so far. */
+/** The location of the log of a running execution. */
 export interface LiveLog {
   readonly path: string;
-  /** Segments before this one are gone. */
+  /** Earlier segments have been deleted. */
   readonly firstSegment: number;
 }
 
@@ -48,11 +49,11 @@ export interface KeptLog {
   readonly cutAt: number;
 }
 
-/** Written at once. */
+/** Once this much output is pending, it is written without waiting for the flush timer. */
 const BATCH_BYTES = 1024 * 1024;
-/** Of one character in UTF-8. */
+/** The longest UTF-8 encoding of one character. */
 const CHARACTER_BYTES_MAX = 4;
-/** How far the kept end may move to begin with a whole line. */
+/** How far the start of the kept end may move forward to begin with a whole line. */
 const LINE_SEARCH_BYTES = 64 * 1024;
 const NEWLINE = 0x0a;
 
@@ -64,7 +65,7 @@ export class OutputLog {
   #pending: Uint8Array[] = [];
   #pendingBytes = 0;
   #written = 0;
-  /** Segment that is written; 0 = the head, -1 = no file yet. */
+  /** The segment being written: 0 is the head, and -1 means that there is no file yet. */
   #segment = -1;
   #firstSegment = 1;
   #handle: FileHandle | undefined;
@@ -74,14 +75,16 @@ export class OutputLog {
   #problem = '';
   #finished = false;
 
-  /** @param onLive a file is there, or the oldest part of it is gone. */
+  /**
+   * @param onLive Is called when the file is created, and whenever its oldest segment is deleted.
+   */
   constructor(path: string, onLive: (live: LiveLog) => void, sizes: LogSizes = logSizes) {
     this.#path = path;
     this.#onLive = onLive;
     this.#sizes = sizes;
   }
 
-  /** Why the log was given up, or ''. */
+  /** The reason the log was abandoned, or ''. */
   get problem(): string {
     return this.#problem;
   }
@@ -90,7 +93,10 @@ export class OutputLog {
     return this.#pendingBytes >= this.#sizes.pendingBytesMax;
   }
 
-  /** @returns false when so much waits for the disk that nothing more should be read before `whenDrained`. */
+  /**
+   * Returns false if too much output is waiting for the disk. The caller should then stop reading
+   * until `whenDrained` calls back.
+   */
   append(bytes: Uint8Array): boolean {
     if (bytes.byteLength === 0 || this.#finished) return true;
     this.tail.append(bytes);
@@ -108,7 +114,7 @@ export class OutputLog {
     else callback();
   }
 
-  /** @returns whether it ended without a file: nothing was printed, or so little, and so late, that the tail is all. */
+  /** Ends the log if the tail holds all output and no file was started. Returns whether it did. */
   endWithoutFile(): boolean {
     if (!this.tail.isWhole || this.#segment >= 0 || this.#pump !== undefined) return false;
     this.#finished = true;
@@ -117,7 +123,9 @@ export class OutputLog {
     return true;
   }
 
-  /** @returns undefined when the tail is all there is, or when the disk did not take it. */
+  /**
+   * Ends the log and returns its file, or undefined if the tail holds all output or a write failed.
+   */
   async finish(): Promise<KeptLog | undefined> {
     this.#finished = true;
     clearTimeout(this.#timer);
@@ -143,14 +151,14 @@ export class OutputLog {
       .catch((error: unknown) => this.#giveUp(error))
       .finally(() => {
         this.#pump = undefined;
-        // Came while it ended.
+        // More output arrived while the last write was finishing.
         if (this.#pending.length > 0) this.#write();
         this.#drained();
       });
   }
 
   async #writeAll(): Promise<void> {
-    // In the next turn, so that `#pump` is set: `finish` waits for it.
+    // Yield first, so that `#pump` is assigned and `finish` can wait for it.
     await Promise.resolve();
     while (this.#pending.length > 0) {
       const batch = this.#pending.length === 1 ? this.#pending[0]! : Buffer.concat(this.#pending);
@@ -177,7 +185,8 @@ export class OutputLog {
     this.#handle = undefined;
     this.#handle = await open(segmentPath(this.#path, segment), 'w+', 0o600);
     this.#segment = segment;
-    // The one that is being written counts for nothing: enough whole ones stay.
+    // The segment being written does not count, so that the complete segments alone cover
+    // `endBytes`.
     const first = Math.max(1, segment - this.#sizes.endBytes / this.#sizes.segmentBytes);
     const gone = this.#firstSegment;
     this.#firstSegment = first;
@@ -185,7 +194,7 @@ export class OutputLog {
     await this.#removeSegments(gone, first);
   }
 
-  /** Beginning, mark, end: one file. */
+  /** Joins the head, a marker for any omitted part, and the end into one file. */
   async #join(): Promise<KeptLog> {
     const { headBytes, endBytes } = this.#sizes;
     if (this.#segment <= 0) return { path: this.#path, cut: 0, cutAt: 0 };
@@ -247,7 +256,10 @@ function segmentPath(path: string, segment: number): string {
   return segment === 0 ? path : `${path}.${segment}`;
 }
 
-/** Where the byte at this place of the output lies, and how many fit there. */
+/**
+ * Maps a position in the output to its segment, its offset there, and the bytes left in that
+ * segment.
+ */
 function placeInLog(
   at: number,
   { headBytes, segmentBytes }: LogSizes,
@@ -259,8 +271,8 @@ function placeInLog(
 }
 
 /**
- * A part of what has been printed so far.
- * @returns nothing when there is nothing yet; with a later offset when what lay there is gone.
+ * Reads part of a live log. Returns no bytes if there is no output at `at` yet, and a later offset
+ * if that part has been deleted.
  */
 export async function readLog(
   live: LiveLog,
@@ -275,7 +287,8 @@ export async function readLog(
       : at;
   const { segment, offset, room } = placeInLog(from, sizes);
   const bytes = await readSegment(segmentPath(path, segment), offset, Math.min(length, room));
-  // Whoever waits for the rest of a character finds it in the next file, or that it is gone.
+  // Continue into the next segment if this one may end inside a character, or a reader would wait
+  // forever for the rest.
   if (room >= CHARACTER_BYTES_MAX || room >= length || bytes.byteLength < room)
     return { offset: from, bytes };
   if (firstSegment > segment + 1) return readLog(live, from + room, length, sizes);
@@ -283,7 +296,7 @@ export async function readLog(
   return { offset: from, bytes: Buffer.concat([bytes, rest]) };
 }
 
-/** @returns nothing when it is not there. */
+/** Returns no bytes if the file does not exist. */
 async function readSegment(file: string, offset: number, length: number): Promise<Uint8Array> {
   let handle: FileHandle;
   try {

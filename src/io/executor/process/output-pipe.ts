@@ -1,6 +1,7 @@
 /**
- * Where a module's stdout and stderr go: one named pipe for both, so that their lines stay in order and `/dev/stderr`
- * can be opened (the sockets that Node.js makes for `'pipe'` cannot). Falls back to two sockets without mkfifo.
+ * Carries a module's stdout and stderr through one named pipe, so that lines stay in order and
+ * `/dev/stderr` can be opened (the sockets that Node.js creates for `'pipe'` cannot be). Without
+ * mkfifo it falls back to two sockets.
  */
 import { spawnSync } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
@@ -10,12 +11,18 @@ import { join } from 'node:path';
 import type { Readable } from 'node:stream';
 
 const MADE_AT_ONCE = 32;
-/** A command that ends sooner needs no stream, which is costly to make. One that fills its pipe at once waits so long. */
+/**
+ * The delay before creating a stream for the pipe, which is expensive and which shorter commands do
+ * not need. A command that fills the pipe immediately blocks for this long.
+ */
 const UNREAD_MS = 10;
-/** As much as a pipe holds. */
+/** A read buffer with the capacity of a pipe. */
 const scratch = Buffer.allocUnsafeSlow(64 * 1024);
 
-/** Names of pipes that nobody has open. A pipe returns here only when its last writer has closed it. */
+/**
+ * A pool of named pipes that no process has open. A pipe is returned only after its last writer has
+ * closed it.
+ */
 export class PipeStock {
   readonly #folder: string;
   #free: string[] = [];
@@ -35,7 +42,7 @@ export class PipeStock {
     this.#free.push(path);
   }
 
-  /** Somebody has removed them. */
+  /** Empties the pool, after its pipes were deleted from outside. */
   forget(): void {
     this.#free = [];
   }
@@ -45,14 +52,17 @@ export class PipeStock {
       join(this.#folder, `pipe${this.#made++}`),
     );
     const { status, error } = spawnSync('mkfifo', ['-m', '600', ...paths], { stdio: 'ignore' });
-    // What the node lacks for a moment must not take the pipes from all that comes.
+    // A temporary lack of resources must not disable named pipes for all later executions.
     if (error !== undefined && (error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
     this.#usable = status === 0;
     if (this.#usable) this.#free = paths;
   }
 }
 
-/** @returns no path where there are no named pipes. Throws file-system errors. */
+/**
+ * Opens a pipe from the pool. The path is undefined if named pipes are unavailable. Throws
+ * file-system errors.
+ */
 function openForReading(stock: PipeStock): [path: string | undefined, fd: number] {
   for (let isSecond = false; ; isSecond = true) {
     const path = stock.take();
@@ -72,14 +82,17 @@ export class OutputPipe {
   readonly #onEnd: () => void;
   #path: string | undefined;
   #readers: Readable[] = [];
-  /** Until a stream reads it. */
+  /** The read end of the pipe, until a stream takes it over. */
   #readFd = -1;
   #writeFd = -1;
   #timer: NodeJS.Timeout | undefined;
   #open = 0;
   #closed = false;
 
-  /** @param onEnd every writer has closed it: all output was given to `onData`. */
+  /**
+   * @param onEnd Is called after every writer has closed the pipe and all output has been passed to
+   * `onData`.
+   */
   constructor(stock: PipeStock, onData: (bytes: Buffer) => void, onEnd: () => void) {
     this.#stock = stock;
     this.#onData = onData;
@@ -97,17 +110,20 @@ export class OutputPipe {
     this.#open = 1;
   }
 
-  /** For stdout and stderr in `spawn`'s `stdio`. */
+  /** The value to pass for stdout and stderr in the `stdio` option of `spawn`. */
   get target(): number | 'pipe' {
     return this.#writeFd < 0 ? 'pipe' : this.#writeFd;
   }
 
-  /** For a process that opens it itself; undefined where there are no named pipes. */
+  /**
+   * The pipe's path, for a process that opens it itself. It is undefined if named pipes are
+   * unavailable.
+   */
   get path(): string | undefined {
     return this.#path;
   }
 
-  /** Call after `spawn`, also when it failed (without a child). */
+  /** Starts reading. Call it after `spawn`, with undefined if `spawn` threw. */
   attach(child: ChildProcess | undefined): void {
     this.#closeWriter();
     if (this.#readFd >= 0) return this.#stream();
@@ -115,12 +131,18 @@ export class OutputPipe {
     this.#read(streams.filter((stream) => stream !== null && stream !== undefined));
   }
 
-  /** In the place of `attach`: a process will open `path`. The pipe does not end before `release`, whenever that is. */
+  /**
+   * Replaces `attach` when a process will open `path` itself. The pipe stays open until `release`
+   * is called.
+   */
   lend(): void {
     this.#timer = setTimeout(() => this.#stream(), UNREAD_MS);
   }
 
-  /** The process that it was lent to has ended. Mostly all is there then, and is read at once. */
+  /**
+   * Ends a `lend` after the process has exited. Usually all output is in the pipe by then, and is
+   * read synchronously.
+   */
   release(): void {
     this.#closeWriter();
     if (this.#readFd < 0) return;
@@ -129,12 +151,12 @@ export class OutputPipe {
     this.#readerClosed();
   }
 
-  /** Whether every writer has closed it. Asked after `attach` or `lend`. */
+  /** Whether every writer has closed the pipe. It is valid only after `attach` or `lend`. */
   get ended(): boolean {
     return this.#open === 0;
   }
 
-  /** Writers have to wait, when the pipe is full, until `resume`. */
+  /** Stops reading until `resume`, so that writers block once the pipe is full. */
   pause(): void {
     for (const reader of this.#readers) reader.pause();
   }
@@ -143,19 +165,19 @@ export class OutputPipe {
     for (const reader of this.#readers) reader.resume();
   }
 
-  /** Stops reading, whoever still writes. */
+  /** Stops reading, even if a writer remains. */
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
     this.#closeWriter();
     this.#closeReader();
-    // A writer may live on: the name is not used again.
+    // A writer may still be alive, so delete the pipe instead of reusing it.
     if (this.#open > 0 && this.#path !== undefined) rmSync(this.#path, { force: true });
     if (this.#open > 0) this.#path = undefined;
     for (const reader of this.#readers) reader.destroy();
   }
 
-  /** @returns false when there is more than two reads give, or a writer is left. */
+  /** Tries to drain the pipe with two reads. Returns false if data or a writer remains. */
   #readToEnd(): boolean {
     try {
       const length = readSync(this.#readFd, scratch);

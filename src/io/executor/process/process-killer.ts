@@ -1,8 +1,8 @@
-/** SIGKILL for whole process trees, daemons that left their group and session included. */
+/** Sends SIGKILL to whole process trees, including daemons that left their group and session. */
 import { ProcessTable } from './process-table.ts';
 import type { ProcessRow, TreeQuery } from './process-table.ts';
 
-/** Looks at the process table until nothing of the tree is left. */
+/** The number of scans of the process table after which surviving processes are given up. */
 const PASSES_MAX = 200;
 const FIRST_WAITS_MS = [1, 2, 5];
 const WAIT_MS = 20;
@@ -13,12 +13,15 @@ interface Request {
   passes: number;
 }
 
-/** One look at the process table serves everything that is to be killed at that moment. */
+/** Kills process trees. All pending requests share each scan of the process table. */
 export class ProcessKiller {
   #requests: Request[] = [];
   #working = false;
 
-  /** Resolves true when no process of the tree lives, false when some survived (uninterruptible IO, no permission). */
+  /**
+   * Resolves to true once the whole tree is dead, or to false if a process survived
+   * (uninterruptible I/O, or no permission).
+   */
   kill(query: TreeQuery): Promise<boolean> {
     return new Promise((resolve) => {
       this.#requests.push({ query, resolve, passes: 0 });
@@ -29,7 +32,7 @@ export class ProcessKiller {
   }
 
   async #work(): Promise<void> {
-    // What is asked for in the same turn shares the first look.
+    // Yield, so that all requests made in this tick share the first scan.
     await Promise.resolve();
     for (let pass = 0; this.#requests.length > 0; pass++) {
       const table = look();
@@ -53,7 +56,10 @@ export class ProcessKiller {
   }
 }
 
-/** @returns undefined when the table cannot be read now. Groups can be killed all the same, and that makes room. */
+/**
+ * Returns undefined if the table cannot be read. Groups can still be killed then, which frees
+ * resources for the next scan.
+ */
 function look(): ProcessTable | undefined {
   try {
     return new ProcessTable();
@@ -70,7 +76,10 @@ function treeIn(table: ProcessTable | undefined, query: TreeQuery): ProcessRow[]
   }
 }
 
-/** @param pid negative = process group. @returns false when there is no such process any more. */
+/**
+ * Sends a signal without throwing. Returns false if the process no longer exists.
+ * @param pid A negative value means a process group.
+ */
 export function killQuietly(pid: number, signal: NodeJS.Signals = 'SIGKILL'): boolean {
   try {
     process.kill(pid, signal);

@@ -1,4 +1,7 @@
-/** The system's processes, and which of them belong to a module: by group, session, descent, or mark in the environment. */
+/**
+ * Lists the system's processes, and finds those of a module by group, session, ancestry or the mark
+ * in their environment.
+ */
 import { spawnSync } from 'node:child_process';
 import { closeSync, openSync, readdirSync, readFileSync, readSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
@@ -10,23 +13,32 @@ export interface ProcessRow {
   readonly ppid: number;
   readonly group: number;
   readonly session: number;
-  /** Tells a process from a later one with the same pid. */
+  /** The start time, which distinguishes this process from a later one with the same ID. */
   readonly startedAt: string;
-  /** Resident, bytes; on Linux as if all pages had 4 KiB, which is enough to compare processes. */
+  /**
+   * Resident memory in bytes. On Linux it assumes 4 KiB pages, which is enough to compare
+   * processes.
+   */
   readonly memory: number;
 }
 
-/** Whose processes are looked for. */
+/** Describes which processes belong to a tree. */
 export interface TreeQuery {
-  /** Process groups (= pid of their leader, which is also their session) that are known to be the module's. */
+  /** The module's process groups. A group's ID is also that of its leader and its session. */
   readonly groups: ReadonlySet<number>;
-  /** Told the value of the mark in a process's environment. Without it nobody's is read, which takes time. */
+  /**
+   * Returns whether a mark belongs to the tree. If it is omitted, no environments are read, which
+   * saves time.
+   */
   readonly owns?: (mark: string) => boolean;
-  /** pid → startedAt of processes found before: they stay ours when their parent dies. Added to by `findTree`. */
+  /**
+   * The start times of processes found earlier, by ID, so that they are still found after their
+   * parent dies. `findTree` adds to it.
+   */
   readonly known: Map<number, string>;
 }
 
-/** One look at the process table; environments are read on demand and once. */
+/** A snapshot of the process table. Each environment is read on demand, at most once. */
 export class ProcessTable {
   readonly rows: readonly ProcessRow[];
   readonly #children = new Map<number, ProcessRow[]>();
@@ -41,7 +53,7 @@ export class ProcessTable {
     }
   }
 
-  /** Value of the mark in the process's environment, '' if it has none or cannot be read. */
+  /** Returns the mark in a process's environment, or '' if it has none or cannot be read. */
   mark(pid: number): string {
     let mark = this.#marks.get(pid);
     if (mark === undefined) this.#marks.set(pid, (mark = readMark(pid)));
@@ -49,8 +61,9 @@ export class ProcessTable {
   }
 
   /**
-   * Living processes that belong to the query, with all their descendants. Never this process or its parent. Throws when
-   * there are no descriptors to read a mark: a process that nobody can look at must not count as somebody else's.
+   * Returns the living processes that match the query and all their descendants, but never this
+   * process or its parent. Throws if no descriptor is free to read a mark, because an unreadable
+   * process must not be taken for an unrelated one.
    */
   findTree(query: TreeQuery): ProcessRow[] {
     const found = new Map<number, ProcessRow>();
@@ -77,11 +90,11 @@ export class ProcessTable {
   }
 }
 
-/** As old as one turn of the event loop may last: what happens in one turn shares one look. */
+/** How long a snapshot is reused, so that all callers in one turn of the event loop share it. */
 const SHARED_MS = 5;
 let shared: { readonly table: ProcessTable; readonly takenAt: number } | undefined;
 
-/** A look at the processes of (nearly) now. */
+/** Returns a snapshot of the process table that is at most SHARED_MS old. */
 export function presentProcesses(): ProcessTable {
   const now = performance.now();
   if (shared === undefined || now - shared.takenAt > SHARED_MS) {
@@ -91,16 +104,22 @@ export function presentProcesses(): ProcessTable {
   return shared.table;
 }
 
-/** Notes the processes of a tree while their parents live: afterwards nothing may tie them to it but their mark. */
+/**
+ * Records a tree's processes while their parents are alive. Afterwards, only the mark might link
+ * them to the tree.
+ */
 export function noteTree(query: TreeQuery): void {
   try {
     presentProcesses().findTree(query);
   } catch {
-    // The mark will do.
+    // The processes can still be found by their mark.
   }
 }
 
-/** Processes that are not dead; on systems without /proc by `ps`. Throws when they cannot be read: none would mean that all have ended. */
+/**
+ * Lists the living processes from /proc, or with `ps` on other systems. Throws on failure, because
+ * an empty list would mean that all have exited.
+ */
 export function readProcesses(): ProcessRow[] {
   return process.platform === 'linux' ? withSpareDescriptors(readProc) : readPs();
 }
@@ -112,7 +131,8 @@ function readProc(): ProcessRow[] {
     if (first < 0x31 || first > 0x39) continue;
     try {
       const stat = readStat(name);
-      // The command name in parentheses may hold anything, so fields are counted from its end.
+      // The command name in parentheses may contain any character, so count fields from the last
+      // parenthesis.
       const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ', STAT_FIELDS);
       const [state, ppid, group, session] = fields;
       if (state === 'Z' || state === 'X') continue;
@@ -125,19 +145,22 @@ function readProc(): ProcessRow[] {
         memory: 4096 * Number(fields[21] ?? 0),
       });
     } catch (error) {
-      // Else it ended meanwhile.
+      // Any other error means that the process has just exited.
       if (isOutOfDescriptors(error)) throw error;
     }
   }
   return rows;
 }
 
-/** Behind the name; the last one that is needed is the resident size. */
+/** The number of fields to parse after the command name. The last one is the resident size. */
 const STAT_FIELDS = 22;
-/** Holds the name and these fields, of at most 20 digits each. */
+/** A buffer for the command name and STAT_FIELDS fields of at most 20 digits each. */
 const statBytes = Buffer.allocUnsafeSlow(1024);
 
-/** With three system calls and no new buffer: `readFileSync` takes twice as long, for each process of the machine. */
+/**
+ * Reads a stat file with three system calls and a shared buffer. `readFileSync` takes twice as
+ * long, and this runs for every process.
+ */
 function readStat(pid: string): string {
   const fd = openSync(`/proc/${pid}/stat`, 'r');
   try {
@@ -181,7 +204,10 @@ function readMark(pid: number): string {
   }
 }
 
-/** Whether a process of the group is alive, or may be. Zombies do not count: an init that reaps slowly would hold modules up. */
+/**
+ * Whether a process of the group is or may be alive. Zombies do not count, because an init that
+ * reaps slowly would delay modules.
+ */
 export function groupLives(group: number): boolean {
   try {
     process.kill(-group, 0);
@@ -191,7 +217,7 @@ export function groupLives(group: number): boolean {
   try {
     return presentProcesses().rows.some((row) => row.group === group);
   } catch {
-    // It could not be looked at: ask again.
+    // The table cannot be read, so assume that the group is alive until the next poll.
     return true;
   }
 }

@@ -1,16 +1,22 @@
 /**
- * Descriptors kept open for the moment in which there are no others: who cannot read the process table can neither see
- * that a module has ended nor end it.
+ * Reserves file descriptors for when the process runs out of them. Without reading the process
+ * table, the executor can neither see that a module has ended nor kill it.
  */
 import { closeSync, openSync } from 'node:fs';
 import { devNull } from 'node:os';
 
-/** One for a folder, one for a file in it, and some that other threads of this process may snatch meanwhile. */
+/**
+ * One descriptor is for a directory, one for a file in it, and the rest in case other threads take
+ * some meanwhile.
+ */
 const SPARE_DESCRIPTORS = 6;
 
 const spare: number[] = [];
 
-/** Call at the start, and it is called again after each use. What cannot be had now is had later. */
+/**
+ * Fills the reserve as far as possible. Call it at startup; it also runs after each use of the
+ * reserve.
+ */
 export function keepSpareDescriptors(): void {
   try {
     while (spare.length < SPARE_DESCRIPTORS) spare.push(openSync(devNull, 'r'));
@@ -19,7 +25,7 @@ export function keepSpareDescriptors(): void {
   }
 }
 
-/** Does it again with the spare ones when it fails for want of descriptors. Throws what `look` throws then. */
+/** Calls `look`, and retries once with the reserve released if it runs out of descriptors. */
 export function withSpareDescriptors<T>(look: () => T): T {
   try {
     return look();

@@ -1,11 +1,15 @@
 /**
- * Signals that ask the supervisor to end. It does not heed them, but whoever sends them to it (a service manager that stops
- * a service) sends them to the modules as well: what fails after that was ended from outside.
+ * Tracks the signals that ask the supervisor to exit. The supervisor ignores them, but a service
+ * manager sends them to the modules too, so a module that fails afterwards is considered stopped
+ * from outside.
  */
 import { constants } from 'node:os';
 
 const names = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
-/** A module may get its signal first, and end before this process has heard of its own. */
+/**
+ * How long to wait for the supervisor's own signal, since a module may get its signal first and
+ * exit.
+ */
 export const SIGNAL_SPREAD_MS = 150;
 
 export class StopSignals {
@@ -18,13 +22,19 @@ export class StopSignals {
       });
   }
 
-  /** @param startedAt of an execution. @returns whether it was there when they came, and may have got them. */
+  /**
+   * Whether a stop signal has arrived since `startedAt`, so that a process started then may have
+   * received it too.
+   */
   heardSince(startedAt: number): boolean {
     return this.#heardAt >= startedAt;
   }
 }
 
-/** Whether one of them may have ended a command. Shells report that as an exit code. */
+/**
+ * Whether a command may have died of a stop signal. A shell reports that as exit code 128 plus the
+ * signal number.
+ */
 export function endedByStopSignal(
   signal: NodeJS.Signals | null | undefined,
   code: number | null | undefined,

@@ -1,10 +1,13 @@
-/** The environment variables of modules: the node's own without what is Skein's, then the pipeline's, then SKEIN_*. */
+/**
+ * The environment variables of modules. They are the node's own without SKEIN_*, then the
+ * pipeline's, then those that Skein sets.
+ */
 import type { Json } from '../../../core/cell/spec/types.ts';
 import { MARKER_VARIABLE } from './messages.ts';
 
 /**
- * What modules get of the node's environment. The node's own options are left out, since one of them may be the
- * cluster's key, and so is what Node.js uses between its own processes.
+ * Returns the part of the node's environment that modules inherit. It omits the node's SKEIN_*
+ * options, which may include the cluster key, and Node.js's internal variables.
  */
 export function baseEnvironment(
   env: Readonly<Record<string, string | undefined>>,
@@ -25,7 +28,10 @@ export function baseEnvironment(
   return kept;
 }
 
-/** The supervisor is not to be debugged, preloaded or measured along with the node. A mark from outside is kept. */
+/**
+ * Returns the supervisor's environment. It omits the node's debugging, preload and coverage
+ * options, but keeps the mark if the node itself runs inside a module.
+ */
 export function supervisorEnvironment(
   env: Readonly<Record<string, string | undefined>>,
 ): Record<string, string> {
@@ -36,7 +42,10 @@ export function supervisorEnvironment(
   return kept;
 }
 
-/** Resolves `${{ … }}` in the values of `env`. Throws SkeinError; its code becomes the module's. */
+/**
+ * Evaluates `${{ … }}` in the values of `env`. If it throws a SkeinError, the module fails with
+ * that code.
+ */
 export type EvaluateEnv = (
   env: Readonly<Record<string, string>>,
   context: {
@@ -44,18 +53,18 @@ export type EvaluateEnv = (
     readonly needs: Readonly<Record<string, { readonly outputs: Readonly<Record<string, Json>> }>>;
     readonly run: { readonly id: string; readonly name: string };
     readonly item?: EvaluatedItem;
-    /** Only in keys of caches. */
+    /** Implements `hashFiles`, which is available only in cache keys. */
     readonly hashFiles?: (patterns: readonly string[]) => string;
   },
 ) => Record<string, string>;
 
-/** What people should know of the values that `env` reads, or ''. */
+/** Returns a note for the user about the values that `env` reads, or ''. */
 export type RemarkOnEnv = (
   env: Readonly<Record<string, string>>,
   needs: Readonly<Record<string, { readonly outputs: Readonly<Record<string, Json>> }>>,
 ) => string;
 
-/** What `item` means in expressions: a value, or a file by its path on this disk. */
+/** The value of `item` in expressions: a JSON value, or a file with its local path. */
 export interface EvaluatedItem {
   readonly index: number;
   readonly value: Json;

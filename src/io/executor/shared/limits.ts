@@ -1,73 +1,99 @@
-/** Bounds of the executor. */
+/** The executor's limits and intervals. */
 
 export {
-  /** One output value, encoded as JSON. */
+  /** The maximum size of one output value, encoded as JSON. */
   VALUE_BYTES_MAX,
-  /** All output values of one execution together, names included. */
+  /** The maximum size of all output values of one execution, including their names. */
   VALUES_PER_MODULE_BYTES_MAX as VALUES_BYTES_MAX,
-  /** Tail of stdout and stderr kept with a result; here bytes of UTF-8, the mark of a cut included. */
+  /**
+   * The maximum size of the log tail in a result, in bytes of UTF-8, including the truncation
+   * marker.
+   */
   TAIL_LENGTH_MAX as TAIL_BYTES_MAX,
-  /** Error message kept with a result; here bytes of UTF-8. */
+  /** The maximum size of the error message in a result, in bytes of UTF-8. */
   ERROR_MESSAGE_LENGTH_MAX as ERROR_MESSAGE_BYTES_MAX,
   GRACE_MS,
 } from '../../../core/cell/spec/limits.ts';
-/** Output values of one module. @limit results */
+/** Maximum number of output values of one module. @limit results */
 export const VALUES_MAX = 256;
-/** Characters of the name of an output value. */
+/** The maximum length of an output value's name, in characters. */
 export const VALUE_NAME_LENGTH_MAX = 128;
-/** Nesting of one value. */
+/** The maximum nesting depth of an output value. */
 export const VALUE_DEPTH_MAX = 30;
-/** The file behind `SKEIN_OUTPUT`. @limit results */
+/** Maximum size of the `SKEIN_OUTPUT` file. @limit results */
 export const OUTPUT_FILE_BYTES_MAX = 256 * 1024;
-/** One line between node, supervisor and pooled processes. Params and inputs of one execution have to fit. */
+/**
+ * The maximum length of a message between the node, the supervisor and pooled processes. An
+ * execution's parameters and inputs must fit.
+ */
 export const LINE_LENGTH_MAX = 64 * 1024 * 1024;
-/** Files that one module leaves, as they are listed. */
+/** The maximum length of the JSON list of one module's output or checkpoint files. */
 export const FILE_LIST_LENGTH_MAX = 48 * 1024 * 1024;
-/** Files of an execution in one such line: of those it takes, and of those it left. */
+/** The number of input or output files per message between the node and the supervisor. */
 export const FILES_PER_LINE = 500;
-/** One line from a pooled process, which runs code that is not ours. */
+/** The maximum length of a message from a pooled process, which runs user code. */
 export const HOST_LINE_LENGTH_MAX = 1024 * 1024;
-/** Kept of what one execution prints, from its beginning. @limit results */
+/** Amount of an execution's log that is kept from its beginning. @limit results */
 export const LOG_HEAD_BYTES = 32 * 1024 * 1024;
-/** Kept of what one execution prints, from its end. @limit results */
+/** Amount of an execution's log that is kept from its end. @limit results */
 export const LOG_END_BYTES = 32 * 1024 * 1024;
-/** What follows the first part of a log is kept in files of this size until the end; one more than needed is there. */
+/**
+ * While an execution runs, its log after the head is kept in files of this size. One more file
+ * exists than LOG_END_BYTES needs.
+ */
 export const LOG_SEGMENT_BYTES = 8 * 1024 * 1024;
-/** Output of one execution that waits for the disk; then its process has to wait. */
+/**
+ * Once this much of an execution's output is waiting for the disk, its process is made to block.
+ */
 export const LOG_PENDING_BYTES_MAX = 4 * 1024 * 1024;
-/** Output is in the file, for whoever follows, so long after it was printed. */
+/** The longest delay before output reaches the log file, where it can be followed live. */
 export const LOG_FLUSH_MS = 100;
-/** Read of the file behind SKEIN_PROGRESS: its end. */
+/** Only this much of the end of the SKEIN_PROGRESS file is read. */
 export const PROGRESS_FILE_BYTES = 4 * 1024;
-/** What a module says beside its progress. @limit results */
+/** Maximum length of a module's progress message. @limit results */
 export const PROGRESS_MESSAGE_LENGTH_MAX = 120;
-/** The files of running modules are looked at, and what functions say is passed on, so often. */
+/** The interval at which progress files are polled and the progress of functions is forwarded. */
 export const PROGRESS_READ_MS = 1_000;
-/** Executions at once in one executor; the cell's slots keep it far below. */
+/**
+ * The maximum number of concurrent executions in one executor. A node's slots keep the real number
+ * far lower.
+ */
 export const EXECUTIONS_MAX = 20_000;
-/** Bundle files kept in the cache folder of one supervisor. */
+/** The maximum number of bundles that one supervisor keeps. */
 export const BUNDLES_MAX = 256;
-/** All of them together: beyond that those that no module asked for lately are dropped. */
+/** The maximum total size of a supervisor's bundles. The least recently used are evicted first. */
 export const BUNDLES_BYTES_MAX = 1024 * 1024 * 1024;
-/** @default of `maxPooled`, for each core. */
+/** The default of `maxPooled`, per core. */
 export const POOLED_PER_CORE = 4;
-/** Executions after which a pooled process is replaced, so that what user code leaks stays bounded. */
+/** A pooled process is replaced after this many executions, which bounds leaks in user code. */
 export const HOST_EXECUTIONS_MAX = 10_000;
-/** A pooled process that had nothing to do for so long ends. */
+/** A pooled process exits after being idle for this long. */
 export const HOST_IDLE_MS = 10_000;
-/** Small processes that start commands, one at a time each; further commands are started by the supervisor itself. */
+/**
+ * The maximum number of launchers. Each runs one command at a time, and the supervisor spawns
+ * further commands itself.
+ */
 export const LAUNCHERS_MAX = 64;
-/** A launcher that had nothing to do for so long ends, and commands that are further apart get none. */
+/**
+ * A launcher exits after being idle for this long. Commands that are further apart than this do not
+ * start one.
+ */
 export const LAUNCHER_IDLE_MS = 10_000;
-/** After a launcher that could not begin, none is tried for so long. */
+/** After a launcher has failed to start, no other is tried for this long. */
 export const LAUNCHER_RETRY_MS = 60_000;
-/** Output that comes after the command itself has ended (`> >(tee log)`), and the next piece of a file that a function did not wait for, are waited for so long. */
+/**
+ * How long to wait for output after a command has exited (`> >(tee log)`), and for the next write
+ * of a file that a function did not await.
+ */
 export const LINGER_MS = 250;
-/** A function has returned, and files are read or written in its process: after so long, and again and again, it is looked whether any in its folder has changed. If not, it has ended. */
+/**
+ * While file I/O continues after a function has returned, its working directory is checked at this
+ * interval. If nothing has changed, the execution ends.
+ */
 export const UNAWAITED_FILES_MS = 10_000;
-/** A process that survives SIGKILL for so long (uninterruptible IO) is given up and reported. */
+/** A process that survives SIGKILL for this long (uninterruptible I/O) is given up and reported. */
 export const KILL_WAIT_MS = 5_000;
-/** After a checkpoint during which its files changed. */
+/** The delay before retrying a checkpoint whose files changed during the copy. */
 export const CHECKPOINT_AGAIN_MS = 1_000;
-/** Longest delay that a Node.js timer can hold. */
+/** The longest delay that a Node.js timer supports. */
 export const TIMER_MS_MAX = 2 ** 31 - 1;

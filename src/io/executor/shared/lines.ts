@@ -1,20 +1,21 @@
 /**
- * How node, supervisor and pooled processes talk: one line per message, `kind TAB id TAB head TAB body`, where head and
- * body are JSON texts (which hold no raw tab or newline). So the supervisor passes a body on without parsing it, and
- * all messages of one turn leave in one write.
+ * The framing of messages between the node, the supervisor and pooled processes. Each message is
+ * one line, `kind TAB id TAB head TAB body`, where head and body are JSON text, which contains no
+ * raw tab or newline. The supervisor can thus forward a body without parsing it. All messages of
+ * one tick are sent in one write.
  */
 import type { Writable } from 'node:stream';
 
 export interface Line {
   readonly kind: string;
   readonly id: number;
-  /** JSON text. */
+  /** The message's metadata as JSON text. */
   readonly head: string;
-  /** JSON text. */
+  /** The message's payload as JSON text. */
   readonly body: string;
 }
 
-/** @param head JSON text. @param body JSON text. */
+/** Encodes one message. `head` and `body` must be JSON text. */
 export function lineText(kind: string, id: number, head: string, body: string): string {
   return `${kind}\t${id}\t${head}\t${body}\n`;
 }
@@ -48,7 +49,7 @@ export class LineReader {
   #length = 0;
   #broken = false;
 
-  /** @param onTooLong called once for a line over `lengthMax`; nothing is read after it. */
+  /** @param onTooLong Is called once if a line exceeds `lengthMax`. Nothing is read after that. */
   constructor(lengthMax: number, onLine: (line: Line) => void, onTooLong: () => void) {
     this.#lengthMax = lengthMax;
     this.#onLine = onLine;

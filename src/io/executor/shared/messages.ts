@@ -11,22 +11,25 @@ import type { KeyedCache } from '../../../records/module.ts';
 export type CancelMode = 'grace' | 'now';
 
 export interface InitHead {
-  /** Belongs to one data directory: processes that carry it are this node's, also those of an earlier process. */
+  /**
+   * Identifies the data directory. Processes whose mark starts with it belong to this node, even if
+   * an earlier start created them.
+   */
   readonly scope: string;
-  /** Belongs to this start of the supervisor. */
+  /** Identifies this start of the supervisor. */
   readonly boot: string;
   readonly workDir: string;
-  /** Environment of modules before their own is added. */
+  /** The base environment of modules, to which their own variables are added. */
   readonly env: Readonly<Record<string, string>>;
   readonly pooledMax: number;
   readonly launchersMax: number;
-  /** Of modules that say none. */
+  /** The grace period of modules that do not set one. */
   readonly graceMs: number;
-  /** Soft limit of open files for commands; 0 = as it is. */
+  /** The soft limit on open files for commands, or 0 to leave it unchanged. */
   readonly openFiles: number;
 }
 
-/** Tells where the file is that an item of a `foreach` is. */
+/** The environment variable that holds the path of a `foreach` item that is a file. */
 export const ITEM_PATH_VARIABLE = 'SKEIN_ITEM_PATH';
 
 /** The environment variable that holds the path of the checkpoint directory. */
@@ -36,85 +39,100 @@ export const CHECKPOINT_VARIABLE = 'SKEIN_CHECKPOINT_DIR';
 export interface JobHead {
   readonly driver: ModuleAction['type'];
   readonly timeoutMs: number;
-  /** @default that of `init` */
+  /**
+   * The module's grace period.
+   * @default `InitHead.graceMs`
+   */
   readonly graceMs?: number;
   readonly exclusive: boolean;
   readonly effectful: boolean;
   readonly inputs: readonly PlacedInput[];
   readonly outputs: readonly OutputSpec[];
-  /** Also of a failure. */
+  /** Whether outputs are also collected when the module fails. */
   readonly outputsOnFailure?: boolean;
   readonly checkpoint?: CheckpointHead;
   readonly caches?: readonly CacheHead[];
 }
 
-/** The checkpoint folder of an execution, and what is put there first. */
+/** An execution's checkpoint directory, and the files to restore into it. */
 export interface CheckpointHead {
-  /** Below the work folder, with `/`. */
+  /** The path relative to the working directory, with `/` as separator. */
   readonly folder: string;
   readonly everyMs: number;
   readonly files: PlacedInput['files'];
 }
 
-/** Files of the work folder that earlier executions have left, and that later ones are to find. */
+/**
+ * A dependency cache: files in the working directory that are restored from earlier runs and saved
+ * for later ones.
+ */
 export interface CacheHead {
   readonly paths: readonly string[];
-  /** What is unpacked first, absolute; '' = nothing. */
+  /** The absolute path of the archive to unpack first, or '' if none was found. */
   readonly archive: string;
   readonly hit: boolean;
   readonly keep?: KeyedCache['when'];
 }
 
-/** `cached`, before `end`: files that were packed and belong to whoever reads this, or why not. */
+/**
+ * Head of `cached`, which precedes `end`. It carries a packed cache, which the node then owns, or
+ * an error.
+ */
 export interface CachedHead {
-  /** Position in `caches`. */
+  /** The cache's index in `JobHead.caches`. */
   readonly cache: number;
-  /** '' = there is none. */
+  /** The absolute path of the archive, or '' if there is a `problem`. */
   readonly archive: string;
   readonly problem: string;
 }
 
-/** `checkpoint`: copies that belong to whoever reads this; none when they could not be made, and why. */
+/**
+ * Head of `checkpoint`. It carries the copied files, which the node then owns, or the reason
+ * copying failed.
+ */
 export interface CheckpointTaken {
   readonly files: readonly TakenFile[];
   readonly problem?: string;
 }
 
-/** A file that is put into place, a folder, or a link to one of both. */
+/** A file, directory or symlink to create for an execution. */
 export interface PlacedFile {
   readonly path: string;
-  /** The blob on this disk, absolute; '' for a folder. */
+  /** The absolute path of the local blob, or '' for a directory. */
   readonly source: string;
   readonly executable: boolean;
   readonly marks?: FileMarks;
-  /** Path of what a symbolic link leads to, in the same place. */
+  /** If the entry is a symlink, the path of its target within the same input. */
   readonly link?: string;
 }
 
-/** Where the files of an input come from. */
+/** One input of an execution, with the local blobs of its files. */
 export interface PlacedInput {
   readonly variable: string;
   readonly single: boolean;
   readonly files: readonly PlacedFile[];
 }
 
-/** `files`, before `run` or `call` of the same id when there are many: they go to the end of one of its lists. */
+/**
+ * Head of `files`, which precedes `start` if an execution has many files. It appends to one of the
+ * execution's file lists.
+ */
 export interface FilesHead {
-  /** An input by its position, or the checkpoint behind the last of them. */
+  /** The index of an input. The index after the last input means the checkpoint. */
   readonly list: number;
   readonly files: PlacedInput['files'];
 }
 
-/** A file that a module left, moved to where nobody changes it any more. */
+/** An output file that has been moved to a staging directory, where nothing changes it any more. */
 export interface TakenFile {
   readonly output: string;
-  /** As the tree names it: relative to the work folder, with `/`. */
+  /** The path in the artifact: relative to the working directory, with `/` as separator. */
   readonly path: string;
-  /** Where it is now, absolute; '' for a folder. */
+  /** The absolute path of the staged file, or '' for a directory. */
   readonly taken: string;
   readonly executable: boolean;
   readonly marks: FileMarks;
-  /** It is a symbolic link to this path, which is in the same output. */
+  /** If the entry is a symlink, the path of its target within the same output. */
   readonly link?: string;
 }
 
@@ -130,26 +148,35 @@ export interface CancelHead {
 }
 
 export interface DeadlineHead {
-  /** From `sentAtMs`. */
+  /** The time from `sentAtMs` to the fence deadline. */
   readonly remainingMs: number;
-  /** The system's monotonic clock in this process: subtracts the time that the message lay unread. */
+  /**
+   * The send time on the system's monotonic clock, so that the receiver can subtract the time that
+   * the message was unread.
+   */
   readonly sentAtMs: number;
 }
 
-/** `end`: body = output values. From a host it is data of code that is not ours: the node checks every field. */
+/**
+ * Head of `end`, whose body holds the output values. User code in a pooled process can write it, so
+ * the node checks every field.
+ */
 export interface EndHead {
-  /** '' = succeeded. */
+  /** The error code, or '' on success. */
   readonly code: ErrorCode | '';
   readonly message: string;
   readonly exitCode: number | null;
   readonly durationMs: number;
-  /** Not from a host: what it printed came before. */
+  /** The end of the log. A pooled process omits it, because it has already sent its output. */
   readonly tail?: string;
-  /** Most memory that its processes had at one time, bytes; absent when that is not known. */
+  /** The peak memory use of the execution's processes in bytes, if known. */
   readonly memory?: number;
 }
 
-/** `taken`, before `end`, as often as it takes: files of its outputs. One message with 100,000 would hold the node up while it is read. */
+/**
+ * Head of `taken`, which precedes `end` and lists output files. Long lists are split, because
+ * parsing 100,000 files at once would stall the node.
+ */
 export interface TakenHead {
   readonly files: readonly TakenFile[];
 }
@@ -160,10 +187,13 @@ export interface NoteHead {
   readonly message: string;
 }
 
-/** Milliseconds of the system's monotonic clock, which all processes of one boot of the machine share. */
+/**
+ * Returns the system's monotonic clock in milliseconds. All processes share it until the next
+ * reboot.
+ */
 export function systemMonotonicMs(): number {
   return Number(process.hrtime.bigint() / 1000n) / 1000;
 }
 
-/** Environment variable that marks every process of a module: `scope/boot-id`. */
+/** The environment variable that marks every process of a module. Its value is `scope/boot-id`. */
 export const MARKER_VARIABLE = 'SKEIN_EXECUTION';

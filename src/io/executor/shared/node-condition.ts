@@ -1,10 +1,14 @@
 /**
- * Whose fault it is that an execution went wrong: the node lacks something (NODE_EXHAUSTED: handed back, no attempt, and the
- * node takes nothing for a while), or the module failed. All that carries out executions asks here.
+ * Decides whether a system error is the node's fault or the module's. If the node lacks a resource,
+ * the code is NODE_EXHAUSTED: the module is requeued without using an attempt, and the node takes
+ * no work for a while.
  */
 import { isSkeinError, type ErrorCode } from '../../../errors.ts';
 
-/** What a node runs out of, whatever the module: another node may have it, and this one later. */
+/**
+ * The messages for errors that do not depend on the module. It may succeed on another node, or on
+ * this one later.
+ */
 const lacks: Readonly<Record<string, string>> = {
   EMFILE: 'too many open files (EMFILE): raise the limit (ulimit -n) or lower --slots',
   ENFILE: 'too many open files (ENFILE): raise the limit (ulimit -n) or lower --slots',
@@ -18,19 +22,19 @@ const lacks: Readonly<Record<string, string>> = {
   ESTALE: 'the disk of the work folder is gone (ESTALE)',
 };
 
-/** As a user reads it; undefined when it is no lack of the node. */
+/** Returns the message for an error that is the node's fault, or undefined for any other. */
 function lackOf(error: unknown): string | undefined {
   const { code } = error as NodeJS.ErrnoException;
   return code !== undefined && Object.hasOwn(lacks, code) ? lacks[code] : undefined;
 }
 
-/** @param error with which an execution could not be started, or its files not be moved. */
+/** Returns the error code for a failure to start an execution or to move its files. */
 export function codeOfError(error: unknown): ErrorCode {
   if (isSkeinError(error)) return error.code;
   return lackOf(error) === undefined ? 'MODULE_SPAWN' : 'NODE_EXHAUSTED';
 }
 
-/** The same for people. */
+/** Returns the message that goes with `codeOfError`. */
 export function messageOfError(error: unknown): string {
   const { code, message } = error as NodeJS.ErrnoException;
   if (code === 'E2BIG')
@@ -39,8 +43,9 @@ export function messageOfError(error: unknown): string {
 }
 
 /**
- * The end of what an execution printed. One that had begun on a node which lacked something says at least that: how often this
- * happened to a module is counted by what it left.
+ * Returns the log tail for an outcome. If an execution started, printed nothing and hit
+ * NODE_EXHAUSTED, the tail is the error message, because such requeues are counted only when they
+ * have a tail.
  */
 export function tailAtEnd(printed: string, code: string, message: string, began: boolean): string {
   return printed === '' && began && code === 'NODE_EXHAUSTED' ? `${message}\n` : printed;

@@ -1,12 +1,15 @@
-/** The last bytes of a stream that may be endless: constant memory, and text that never breaks a character. */
+/**
+ * Keeps the last bytes of an unbounded stream in constant memory, and returns them as text without
+ * splitting a character.
+ */
 import { isUtf8 } from 'node:buffer';
 import { TAIL_BYTES_MAX } from './limits.ts';
 
-/** More than is shown, so that the cut can be moved to the start of a line. */
+/** More is kept than is shown, so that the cut can be moved to the start of a line. */
 const KEEP_BYTES = 2 * TAIL_BYTES_MAX;
-/** How far the start may move to begin with a whole line. */
+/** How far the cut may move forward to reach the start of a line. */
 const LINE_SEARCH_BYTES = 256;
-/** Room for `[18014398509481984 bytes cut]\n`. */
+/** The space reserved for the longest marker, `[18014398509481984 bytes cut]\n`. */
 const MARK_BYTES_MAX = 32;
 const ESCAPE = 0x1b;
 const NEWLINE = 0x0a;
@@ -20,7 +23,7 @@ export class Tail {
     return this.#total === 0;
   }
 
-  /** The text is all there was, byte for byte. */
+  /** Whether `text` returns the complete output, byte for byte. */
   get isWhole(): boolean {
     return (
       this.#kept === undefined ||
@@ -28,7 +31,7 @@ export class Tail {
     );
   }
 
-  /** What is left of what came from `offset` on. */
+  /** Returns the bytes from `offset` on, or from a later offset if earlier ones were dropped. */
   since(offset: number): { readonly offset: number; readonly bytes: Uint8Array } {
     const first = this.#total - this.#length;
     const from = Math.min(this.#total, Math.max(first, offset));
@@ -57,7 +60,7 @@ export class Tail {
 
   appendText(text: string): void {
     if (text === '') return;
-    // Only the end can survive, so a huge string need not be encoded whole.
+    // Only the end is kept, so avoid encoding all of a huge string.
     const end = text.length > KEEP_BYTES ? text.slice(-KEEP_BYTES) : text;
     this.append(Buffer.from(end));
     this.#total += text.length - end.length;
@@ -68,29 +71,38 @@ export class Tail {
     this.#total = 0;
   }
 
-  /** At most TAIL_BYTES_MAX bytes of UTF-8; starts with `[N bytes cut]` when something is missing. */
+  /**
+   * Returns at most TAIL_BYTES_MAX bytes of UTF-8, beginning with `[N bytes cut]` if output was
+   * dropped.
+   */
   text(): string {
     if (this.#kept === undefined) return '';
     return boundedText(this.#kept.subarray(0, this.#length), this.#total - this.#length);
   }
 }
 
-/** @param cutBytes how much was dropped before `bytes`. */
+/**
+ * Decodes the end of `bytes` into at most TAIL_BYTES_MAX bytes of text.
+ * @param cutBytes The number of bytes already dropped before `bytes`.
+ */
 export function boundedText(bytes: Buffer, cutBytes: number): string {
   if (cutBytes === 0 && bytes.length <= TAIL_BYTES_MAX) {
     const whole = bytes.toString('utf8');
-    // Bytes that are no UTF-8 grow by decoding; then it is cut like everything else.
+    // Invalid UTF-8 grows when it is decoded, so the text may need to be cut after all.
     if (Buffer.byteLength(whole) <= TAIL_BYTES_MAX) return whole;
   }
   const room = TAIL_BYTES_MAX - MARK_BYTES_MAX;
   const decoded = isUtf8(bytes) ? bytes : Buffer.from(bytes.toString('utf8'));
   const start = cutPoint(decoded, Math.max(0, decoded.length - room));
-  // Counted in bytes as they came, not as they grew by decoding.
+  // Report the cut in original bytes, since decoding may have expanded them.
   const cut = cutBytes + Math.round((start / decoded.length) * bytes.length);
   return `[${cut} bytes cut]\n${decoded.toString('utf8', start)}`;
 }
 
-/** Moves `from` forward past a broken character, a broken colour sequence, and to the next line if it is near. */
+/**
+ * Moves `from` forward to the next line if that is near, or else past any partial character or
+ * colour escape sequence.
+ */
 function cutPoint(bytes: Buffer, from: number): number {
   let start = from;
   while (start < bytes.length && ((bytes[start] ?? 0) & 0xc0) === 0x80) start++;
@@ -104,7 +116,7 @@ function cutPoint(bytes: Buffer, from: number): number {
   return Math.max(start, at + 1);
 }
 
-/** Cuts text to at most `bytesMax` bytes of UTF-8, from the end, at a character. */
+/** Truncates text to at most `bytesMax` bytes of UTF-8 without splitting a character. */
 export function clipText(text: string, bytesMax: number): string {
   if (text.length * 3 <= bytesMax || Buffer.byteLength(text) <= bytesMax)
     return text.toWellFormed();

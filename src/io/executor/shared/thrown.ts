@@ -1,4 +1,7 @@
-/** What is kept of a thrown value: its message, causes, and the first lines of the stack that are the user's. */
+/**
+ * Formats a thrown value as an error message, with its causes and the first stack frames of user
+ * code.
+ */
 import { inspect } from 'node:util';
 import { ERROR_MESSAGE_BYTES_MAX } from './limits.ts';
 import { clipText } from './tail.ts';
@@ -8,7 +11,10 @@ const CAUSES_MAX = 3;
 /** Stack frames in this directory are Skein's own: the executor's sources, or the flat `dist`. */
 const OWN_FOLDER = new URL(import.meta.url.endsWith('.ts') ? '..' : '.', import.meta.url).href;
 
-/** Never throws, whatever was thrown. @param folder of the code: the stack names files from there. */
+/**
+ * Describes any thrown value without throwing.
+ * @param folder The directory of the user's code, which is stripped from file names.
+ */
 export function thrownMessage(thrown: unknown, folder = ''): string {
   try {
     const text = describe(thrown);

@@ -1,4 +1,6 @@
-/** Output values of one execution: what may be kept with a result, and what a function's return value comes to. */
+/**
+ * Validates the output values of an execution, and converts a function's return value into them.
+ */
 import type { Json } from '../../../core/cell/spec/types.ts';
 import {
   VALUE_BYTES_MAX,
@@ -15,7 +17,7 @@ export type ValuesResult =
 
 const namePattern = /^[A-Za-z_][A-Za-z0-9_.-]*$/;
 
-/** @returns what is wrong with the name of a value, or ''. */
+/** Returns the reason a value's name is invalid, or '' if it is valid. */
 export function problemOfName(name: string): string {
   if (name === '__proto__') return 'a value cannot be named "__proto__"';
   if (name.length > VALUE_NAME_LENGTH_MAX)
@@ -25,7 +27,10 @@ export function problemOfName(name: string): string {
   return '';
 }
 
-/** Checks values that are JSON already, e.g. from the wire or from an output file. */
+/**
+ * Validates named values, such as those from a message or the SKEIN_OUTPUT file, and returns them
+ * as JSON values.
+ */
 export function checkValues(values: Readonly<Record<string, unknown>>): ValuesResult {
   const kept: Values = {};
   let bytes = 0;
@@ -54,13 +59,19 @@ export function checkValues(values: Readonly<Record<string, unknown>>): ValuesRe
   return { ok: true, values: kept };
 }
 
-/** An object gives one value per key, other JSON the value `value`, undefined none. */
+/**
+ * Converts a return value. An object gives one output per key, any other JSON value gives the
+ * output `value`, and undefined gives none.
+ */
 export function valuesOfReturn(returned: unknown): ValuesResult {
   if (returned === undefined) return { ok: true, values: {} };
   return isPlainObject(returned) ? checkValues(returned) : checkValues({ value: returned });
 }
 
-/** Plain or made by a class, but with keys of its own to read: not an array, a Date, a Map, a Buffer. */
+/**
+ * Whether a value is an object, possibly of a class, whose keys are its data. Arrays, Dates, Maps
+ * and Buffers are not.
+ */
 function isPlainObject(value: unknown): value is Record<string, unknown> {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return false;
   if (
@@ -95,7 +106,10 @@ function encode(value: unknown): { ok: true; text: string } | { ok: false; messa
   return { ok: true, text };
 }
 
-/** Counts brackets outside strings, so that no recursion depends on what a module wrote. */
+/**
+ * Measures depth by counting brackets outside strings, so that a module's data cannot cause deep
+ * recursion.
+ */
 function deeperThan(json: string, depthMax: number): boolean {
   let depth = 0;
   let inString = false;
@@ -112,7 +126,10 @@ function deeperThan(json: string, depthMax: number): boolean {
   return false;
 }
 
-/** Lone surrogates have no UTF-8 form: every replica must hold the same replacement. Depth is checked before. */
+/**
+ * Replaces lone surrogates, which have no UTF-8 form, so that every replica stores the same text.
+ * The depth has already been checked.
+ */
 function wellFormed(value: Json): Json {
   if (typeof value === 'string') return value.toWellFormed();
   if (typeof value !== 'object' || value === null) return value;

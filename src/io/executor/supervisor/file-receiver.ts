@@ -1,4 +1,7 @@
-/** Files that were told before the message of their execution (file-sender.ts), as the supervisor hears them. */
+/**
+ * Collects the `files` messages that precede an execution's `start` message. See
+ * ../node/file-sender.ts.
+ */
 import type { FilesHead, JobHead, PlacedInput } from '../shared/messages.ts';
 
 export class HeardFiles {
@@ -10,7 +13,7 @@ export class HeardFiles {
     (lists[list] ??= []).push(...files);
   }
 
-  /** @returns the head with all that was told before it. */
+  /** Returns the head with the file lists that were sent ahead of it. */
   fill(id: number, head: JobHead): JobHead {
     const lists = this.#lists.get(id);
     if (lists === undefined) return head;

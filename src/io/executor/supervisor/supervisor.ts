@@ -1,11 +1,14 @@
 /**
- * The supervisor process (`node supervisor.js`): starts every process of a node's modules, and outlives the node by the
- * moment that it takes to kill them all. It holds one socket to the node (descriptor 3).
+ * The entry point of the supervisor process (`node supervisor.js`). It starts every process of a
+ * node's modules, and outlives the node just long enough to kill them. It talks to the node over a
+ * socket on descriptor 3.
  *
- * - The socket ends (the node was killed, crashed, left): SIGKILL for all trees, then it ends itself.
- * - The fence deadline passes without a new one (the node hangs, is stopped, lost contact): SIGKILL for the trees of
- *   exclusive modules.
- * - It has its own session, so signals from a terminal do not reach it, and it ignores the polite ones.
+ * - If the socket closes because the node exited or was killed, the supervisor kills all process
+ *   trees and exits.
+ * - If the fence deadline passes because the node hangs or has lost contact, it kills the process
+ *   trees of exclusive modules.
+ * - It has its own session, so terminal signals do not reach it, and it ignores SIGINT, SIGTERM and
+ *   SIGHUP.
  */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -52,7 +55,7 @@ class Supervisor {
   readonly #killer = new ProcessKiller();
   readonly #tools: JobTools;
   readonly #factories: Readonly<Record<JobHead['driver'], JobFactory | undefined>>;
-  /** Of executions whose message has not come yet. */
+  /** The file lists of executions whose `start` message has not arrived yet. */
   readonly #files = new HeardFiles();
   #deadline = Number.POSITIVE_INFINITY;
   #deadlineTimer: NodeJS.Timeout | undefined;
@@ -91,7 +94,9 @@ class Supervisor {
     this.#factories = forEachDriver((driver) => driver.createJobFactory?.(this.#tools));
   }
 
-  /** Removes the files of earlier supervisors of this data directory. The node has killed their processes. */
+  /**
+   * Deletes the directories of earlier supervisors. The node has already killed their processes.
+   */
   clearPast(): void {
     for (const name of readdirSync(this.#init.workDir)) {
       if (/^s-[0-9a-f]+$/.test(name) && name !== `s-${this.#init.boot}`)
@@ -133,7 +138,10 @@ class Supervisor {
     }
   }
 
-  /** Kills everything and ends this process. @param tidy removes its files too; else the next start does. */
+  /**
+   * Kills all jobs and exits.
+   * @param tidy Whether to delete the supervisor's directory. If not, the next supervisor does.
+   */
   async end(tidy: boolean): Promise<void> {
     if (this.#ending) return;
     this.#ending = true;
@@ -167,7 +175,8 @@ class Supervisor {
   }
 
   #onEnd(...[id, head, values, log, problem, taken]: Parameters<JobEnd>): void {
-    // What dies because all is ended has no outcome of its own.
+    // Jobs that are killed because the supervisor is exiting report no outcome. The node fails
+    // them.
     if (this.#ending || !this.#jobs.delete(id)) return;
     if (problem !== '')
       this.#note({
@@ -185,7 +194,10 @@ class Supervisor {
     this.#writer.send('end', id, head, values);
   }
 
-  /** A few at a time: each takes a descriptor. */
+  /**
+   * Checks free disk space and polls the jobs' progress, a few at a time because each read needs a
+   * descriptor.
+   */
   async #readProgress(): Promise<void> {
     if (this.#jobs.size > 0) this.#tools.root.room.look();
     if (this.#readingProgress) return;
@@ -198,7 +210,8 @@ class Supervisor {
   #setDeadline(head: DeadlineHead): void {
     const lainMs = Math.max(0, systemMonotonicMs() - head.sentAtMs);
     const sentAt = performance.now() - lainMs;
-    // The one before had passed when this was said, and its timer is late, as this process was: who should be dead does not live by a later word.
+    // The old deadline had passed before this one was sent, but its timer has not fired yet. The
+    // new deadline must not save jobs that should already be dead.
     if (sentAt >= this.#deadline) this.#fenceAll();
     this.#deadline = sentAt + head.remainingMs;
     clearTimeout(this.#deadlineTimer);

@@ -1,7 +1,8 @@
 /**
- * Files that later runs find again, as one file: `tar`, compressed where Node.js can. The system's own program packs and
- * unpacks them. For 50,000 small files it takes a tenth of the time that any package for Node.js does, and it keeps what
- * outputs cannot have, such as links that lead out of the work folder.
+ * Packs and unpacks a dependency cache as a tar archive, compressed with zstd if Node.js supports
+ * it. It uses the system's `tar`, which handles 50,000 small files in a tenth of the time of any
+ * npm package, and preserves things that outputs cannot contain, such as symlinks that point
+ * outside the working directory.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -13,15 +14,18 @@ import { pipeline } from 'node:stream/promises';
 import zlib from 'node:zlib';
 import { namedPath } from './find-outputs.ts';
 
-/** What files that are compressed with zstd begin with. */
+/** The magic number at the start of a zstd file. */
 const ZSTD_MARK = 0xfd2fb528;
 const PIPE_BYTES = 1024 * 1024;
-/** What the names on a command line may take together. */
+/** The limit on the total length of the file names on tar's command line. */
 const NAMES_LENGTH_MAX = 100_000;
 const MESSAGE_LENGTH_MAX = 500;
 const HUNG_UP = new Set(['ERR_STREAM_PREMATURE_CLOSE', 'EPIPE', 'ECONNRESET', 'ENOTCONN']);
 
-/** @returns '' or why there is none. Then no file is left. Never rejects. */
+/**
+ * Creates the archive and returns '', or returns the reason it could not and leaves no file. Never
+ * rejects.
+ */
 export async function packCache(
   work: string,
   patterns: readonly string[],
@@ -43,17 +47,18 @@ export async function packCache(
   }
 }
 
-/** Throws what keeps it from being whole: some of it may be in place then. */
+/** Unpacks the archive into `work`. If it throws, some files may already have been unpacked. */
 export async function unpackCache(work: string, archive: string, over: AbortSignal): Promise<void> {
   const isCompressed = (await firstWord(archive)) === ZSTD_MARK;
   if (isCompressed && !hasZstd())
     throw new Error('it is compressed with zstd, which this Node.js does not have');
   const undoing = isCompressed ? [zlib.createZstdDecompress({ chunkSize: PIPE_BYTES })] : [];
-  // Owners are those of another machine.
+  // Do not restore owners (-o), because the archive may come from another node.
   await tar(['-x', '-o', '-f', '-', '-C', work], over, (input) =>
     pipeline([createReadStream(archive, { highWaterMark: PIPE_BYTES }), ...undoing, input]).catch(
       (error: NodeJS.ErrnoException) => {
-        // It may end as soon as it has seen the end of the archive, and its exit code says whether it has.
+        // tar may close its input as soon as it has read the end marker. Its exit code shows
+        // whether it succeeded.
         if (!HUNG_UP.has(error.code ?? '')) throw error;
       },
     ),
@@ -78,7 +83,10 @@ async function tar(
   if (moved.status === 'rejected') throw moved.reason;
 }
 
-/** What of the work folder is meant. A `./` keeps names from being taken for options. */
+/**
+ * Expands the patterns to paths in the working directory. The `./` prefix stops tar from reading a
+ * name as an option.
+ */
 async function namesOf(work: string, patterns: readonly string[]): Promise<string[]> {
   const names = new Set<string>();
   for (const pattern of patterns) {
@@ -98,11 +106,11 @@ async function isThere(file: string): Promise<boolean> {
 }
 
 function hasZstd(): boolean {
-  // Types say that it is there; Node.js 22.0 to 22.14 says otherwise.
+  // The type declarations always include zstd, but Node.js 22.0 to 22.14 lacks it.
   return (zlib.createZstdCompress as unknown) !== undefined;
 }
 
-/** The fastest level: the next ones take half as long again and save a tenth more. */
+/** Uses the fastest zstd level. The next levels take 50 % longer and save only 10 % more. */
 function compressing(): zlib.ZstdCompress[] {
   if (!hasZstd()) return [];
   const params = { [zlib.constants.ZSTD_c_compressionLevel]: 1 };

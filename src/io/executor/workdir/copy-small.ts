@@ -1,16 +1,22 @@
-/** Copies small blobs one after the other, without a trip to the system's threads for each call: for threads, or few files. */
+/**
+ * Copies small blobs synchronously, which avoids a round trip to the thread pool per call. Use it
+ * on a worker thread or for few files.
+ */
 import fs from 'node:fs';
 import { isSealed, isUnsynced } from '../../blobs/layout.ts';
 import { secondsOf } from '../../file-marks.ts';
 import type { PlacedFile } from '../shared/messages.ts';
 import { placeOf } from './place-files.ts';
 
-/** Larger ones may have holes, or share their blocks with a copy. */
+/** Larger files are left to the general path, which preserves holes and can clone blocks. */
 const COPIED_BYTES_MAX = 128 * 1024;
 
 const buffer = Buffer.allocUnsafeSlow(COPIED_BYTES_MAX);
 
-/** @returns those that were not copied: large ones, and what went wrong, for whoever says what. */
+/**
+ * Returns the files that were too large or failed to copy. The caller places those another way,
+ * which reports any error.
+ */
 export function copySmall(root: string, files: readonly PlacedFile[]): PlacedFile[] {
   return files.filter((file) => {
     const target = placeOf(root, file.path);
@@ -23,7 +29,7 @@ export function copySmall(root: string, files: readonly PlacedFile[]): PlacedFil
   });
 }
 
-/** @returns whether it did. */
+/** Returns whether the file was copied. */
 function copy({ source, executable, marks }: PlacedFile, target: string): boolean {
   const fd = fs.openSync(source, 'r');
   try {

@@ -1,4 +1,7 @@
-/** A thread that copies small files into a folder: one answer for each part. */
+/**
+ * A worker thread that copies batches of small files into a directory, and replies to each batch
+ * with the files it skipped.
+ */
 import { parentPort, workerData } from 'node:worker_threads';
 import { copySmall } from './copy-small.ts';
 import type { PlacedFile } from '../shared/messages.ts';

@@ -1,12 +1,13 @@
 /**
- * Folders of short commands, emptied, for the next ones: making and removing a folder costs more than all else that the
- * supervisor does for such a command. The working directory is never among them, since a process that is not ours may sit in it.
+ * A pool of the emptied directories of short commands. Creating and deleting directories is the
+ * supervisor's largest cost for such a command. The working directory itself is never reused,
+ * because an unrelated process may be inside it.
  */
 import { lstatSync, readdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 
 const SPARE_MAX = 64;
-/** They go when none has come for so long. */
+/** The pool is emptied when no directory has been added for this long. */
 const SPARE_MS = 1_000;
 
 export class SpareFolders {
@@ -14,16 +15,16 @@ export class SpareFolders {
   readonly #remove: (path: string) => void;
   readonly #paths: string[] = [];
   #timer: NodeJS.Timeout | undefined;
-  /** What `#stateOf` gives of a new one. */
+  /** The result of `#stateOf` for a newly created directory. */
   #fresh: string | undefined;
 
-  /** @param inside names of the empty folders that each one holds. */
+  /** @param inside The names of the empty subdirectories that each directory holds. */
   constructor(inside: readonly string[], remove: (path: string) => void) {
     this.#inside = inside;
     this.#remove = remove;
   }
 
-  /** Shows what one has to be like. */
+  /** Records the state of a newly created directory, which pooled ones must match. */
   learn(path: string): void {
     this.#fresh ??= this.#stateOf(path);
   }
@@ -35,7 +36,7 @@ export class SpareFolders {
     this.#timer.refresh();
   }
 
-  /** @returns whether one that is as good as new has this name now. */
+  /** Renames a pooled directory to `path` if it matches a new one. Returns whether it did. */
   take(path: string): boolean {
     const spare = this.#paths.pop();
     if (spare === undefined) return false;
@@ -45,13 +46,16 @@ export class SpareFolders {
         return true;
       }
     } catch {
-      // Its command or a cleaner has removed a part of it.
+      // The previous command or a cleanup tool has deleted part of the directory.
     }
     this.#remove(spare);
     return false;
   }
 
-  /** Throws file-system errors. */
+  /**
+   * Returns the mode, owner and entries of a directory and its subdirectories. Throws file-system
+   * errors.
+   */
   #stateOf(path: string): string {
     return [path, ...this.#inside.map((name) => join(path, name))]
       .map((folder) => {

@@ -1,13 +1,16 @@
-/** How much of the disk a folder takes: blocks, not lengths, since a hole takes none. */
+/**
+ * Measures the disk usage of a directory. It counts blocks rather than lengths, because holes in
+ * sparse files use no space.
+ */
 import { lstat, opendir } from 'node:fs/promises';
 import { join } from 'node:path';
 
-/** Files and folders that are looked at; of more it is enough to know that these are there. */
+/** Measuring stops after this many entries, so the size of a larger directory is a lower bound. */
 export const SIZED_FILES_MAX = 100_000;
-/** Of `stat`, whatever the file system's own are. */
+/** The unit of `blocks` in `stat`, regardless of the file system's block size. */
 const BLOCK_BYTES = 512;
 
-/** What goes away meanwhile counts as nothing. */
+/** Returns the disk usage in bytes. Entries that disappear during the walk count as zero. */
 export async function folderSize(folder: string): Promise<number> {
   const waiting = [folder];
   let [bytes, looked] = [0, 0];
@@ -20,7 +23,7 @@ export async function folderSize(folder: string): Promise<number> {
         else bytes += (await lstat(path)).blocks * BLOCK_BYTES;
       }
     } catch {
-      // It went away.
+      // The directory or one of its files has been removed.
     }
   }
   return bytes;

@@ -1,6 +1,6 @@
 /**
- * Has a disk on which modules write been as good as full lately? What filled it may be gone when the module that had no room
- * for its files ends, so it is looked at again and again while any is executed.
+ * Tracks when a disk that modules write to was last nearly full. It is sampled while any module
+ * runs, because the files that filled it may be gone by the time an affected module exits.
  */
 import { statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -13,7 +13,10 @@ export class RoomLately {
   #shortAt = -Infinity;
   #said = '';
 
-  /** @param folder in which modules work; the one for temporary files is looked at as well. */
+  /**
+   * @param folder The directory in which modules run. The system's temporary directory is checked
+   * too.
+   */
   constructor(folder: string) {
     this.#folders = [folder, tmpdir()];
   }
@@ -27,12 +30,15 @@ export class RoomLately {
         this.#said = `the disk of ${folder} is full (${shortageText(room)})`;
         return;
       } catch {
-        // It was removed, which others find out.
+        // The directory was deleted, which is detected elsewhere.
       }
     }
   }
 
-  /** @param since of `performance.now`. @returns one clause, or '' when there was room all the time. */
+  /**
+   * Describes the shortage if a disk was nearly full at any sample after `since`, or returns ''.
+   * @param since A time from `performance.now`.
+   */
   lackSince(since: number): string {
     this.look();
     return this.#shortAt >= since ? this.#said : '';

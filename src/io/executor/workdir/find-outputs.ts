@@ -1,4 +1,7 @@
-/** Finds what an output names: the file or folder of that name; where there is none, all that fits it as a pattern. */
+/**
+ * Finds the files of an output. A file or directory with exactly that name wins; otherwise the name
+ * is treated as a glob pattern.
+ */
 import type { Dirent } from 'node:fs';
 import fs, { chmod, lstat, readdir, realpath, stat } from 'node:fs/promises';
 import path from 'node:path';
@@ -9,16 +12,16 @@ import { suggest } from '../../../pipeline/text/suggest.ts';
 import { isSafePath } from '../../../protocol/tree-codec.ts';
 import { readMarks } from '../../file-marks.ts';
 
-/** What the module did wrong, as its error says it. */
+/** A problem with a module's outputs. The message becomes the module's error message. */
 export class OutputProblem extends Error {}
 
-/** No file is there. */
+/** No file matches an output's pattern. */
 export class NothingFound extends OutputProblem {}
 
 interface FoundFile {
-  /** Behind all links, absolute. */
+  /** The absolute path, with all symlinks resolved. */
   readonly real: string;
-  /** It is a symbolic link to this path of the same output. */
+  /** If the file is a symlink, the path of its target within the same output. */
   readonly link?: string;
 }
 
@@ -27,7 +30,7 @@ interface FoundFolder {
   readonly link?: string;
 }
 
-/** By path, sorted. */
+/** The files and directories of one output, keyed and sorted by path. */
 export interface FoundOutput {
   readonly files: ReadonlyMap<string, FoundFile>;
   readonly folders: ReadonlyMap<string, FoundFolder>;
@@ -35,12 +38,15 @@ export interface FoundOutput {
 
 type Kind = Pick<Dirent, 'isFile' | 'isDirectory' | 'isSymbolicLink'>;
 
-/** Signs that a pattern fits several names with, and that names have as well. In brackets they stand for themselves. */
+/**
+ * Glob characters that also occur in ordinary file names. They match literally when enclosed in
+ * brackets.
+ */
 const SIGNS = /[[\](]/g;
 
 /**
- * @returns the path that an output names if there is something of that name, as its files are called; '' for the work
- * folder. Undefined for what is a pattern whatever there is: a star is hardly ever part of a name.
+ * Returns the normalised path that a pattern names literally, or '' for the working directory
+ * itself. Returns undefined if the pattern contains `*`, which is hardly ever part of a file name.
  */
 export function namedPath(pattern: string): string | undefined {
   if (pattern.includes('*')) return undefined;
@@ -50,18 +56,24 @@ export function namedPath(pattern: string): string | undefined {
 
 export class OutputFinder {
   readonly #root: string;
-  /** What folders really are, and their marks; undefined for those outside. */
+  /**
+   * Caches the real path and metadata of each directory. The value is undefined if it is outside
+   * the working directory.
+   */
   readonly #folders = new Map<
     string,
     { readonly real: string; readonly marks: FileMarks } | undefined
   >();
 
-  /** @param root the work folder, behind all links. */
+  /** @param root The working directory, with all symlinks resolved. */
   constructor(root: string) {
     this.#root = root;
   }
 
-  /** Throws NothingFound, OutputProblem for what cannot travel; file-system errors. */
+  /**
+   * Throws NothingFound if no file matches, OutputProblem if a match cannot be an artifact, and
+   * file-system errors.
+   */
   async find(output: string, pattern: string): Promise<FoundOutput> {
     const found = new Findings(output);
     const named = namedPath(pattern);
@@ -77,7 +89,7 @@ export class OutputFinder {
     return ended;
   }
 
-  /** What was probably meant: the same but for large letters, or but for a slip of the pen. */
+  /** Returns a hint that names an existing file differing only in case or by a typo, or ''. */
   async #nearest(pattern: string): Promise<string> {
     const folder = path.posix.dirname(pattern);
     const wanted = path.posix.basename(pattern);
@@ -92,17 +104,20 @@ export class OutputFinder {
     return near === undefined ? '' : `; there is ${JSON.stringify(path.posix.join(folder, near))}`;
   }
 
-  /** What is there of that name; a link to a folder is one. */
+  /**
+   * Returns the type of the entry at this path, if any. A symlink to a directory counts as a
+   * directory.
+   */
   async #kindOf(where: string): Promise<Kind | undefined> {
     const file = this.#absolute(where);
     const behind = await stat(file).catch(() => undefined);
     return behind?.isDirectory() === true ? behind : await lstat(file).catch(() => undefined);
   }
 
-  /** A folder that only fits is nothing by itself, unless all that is below something was asked for. */
+  /** Adds the matches of a glob. A matching directory is added only if the pattern ends in `**`. */
   async #match(found: Findings, pattern: string): Promise<void> {
     const isDeep = /(?:^|\/)\*\*\/?$/.test(pattern);
-    // Parts of it may be names all the same, as in `pages/[id]/*.js`.
+    // First treat brackets and parentheses literally, as in `pages/[id]/*.js`.
     for (const tried of new Set([pattern.replaceAll(SIGNS, '[$&]'), pattern])) {
       for await (const entry of fs.glob(tried, { cwd: this.#root, withFileTypes: true })) {
         const where = path
@@ -116,7 +131,7 @@ export class OutputFinder {
     }
   }
 
-  /** Also what a pattern passes over, as `.htaccess`. */
+  /** Adds a directory recursively, including dotfiles such as `.htaccess`, which globs skip. */
   async #all(found: Findings, where: string): Promise<void> {
     if (where !== '') await this.#addFolder(found, where);
     for (const entry of await entriesOf(this.#absolute(where))) {
@@ -126,7 +141,10 @@ export class OutputFinder {
     }
   }
 
-  /** A link is followed as long as it stays inside: what lies outside is not the module's to give away. */
+  /**
+   * Adds a file or symlink. A symlink must resolve inside the working directory, so that a module
+   * cannot publish other files.
+   */
   async #add(found: Findings, where: string, kind: Kind): Promise<void> {
     found.check(where);
     const folder = await this.#above(found, where);
@@ -148,7 +166,7 @@ export class OutputFinder {
     await this.#above(found, `${where}/`);
   }
 
-  /** Adds the folders in which a path lies. @returns the innermost, behind all links. */
+  /** Adds the parent directories of a path, and returns the real path of the innermost one. */
   async #above(found: Findings, where: string): Promise<string> {
     let real = this.#root;
     for (let at = where.indexOf('/'); at !== -1; at = where.indexOf('/', at + 1)) {
@@ -178,7 +196,7 @@ export class OutputFinder {
   }
 }
 
-/** Of one output. */
+/** Collects the files and directories of one output. */
 class Findings {
   readonly #output: string;
   readonly #files = new Map<string, FoundFile>();
@@ -224,7 +242,7 @@ class Findings {
       throw new OutputProblem(`output "${this.#output}" has more than ${FILES_COUNT_MAX} ${what}`);
   }
 
-  /** A link to a file that is no part of the output is as good as the file. */
+  /** Returns the sorted result. A symlink to a file outside this output becomes a regular file. */
   end(): FoundOutput {
     const isHere = (link: string): boolean => this.#files.has(link) || this.#folders.has(link);
     for (const [where, { real, link }] of this.#files)
@@ -243,7 +261,7 @@ function sorted<T>(found: ReadonlyMap<string, T>): Map<string, T> {
   return new Map([...found].toSorted(([a], [b]) => (a < b ? -1 : 1)));
 }
 
-/** Of a folder that the module made: it may have closed it, to itself as well. */
+/** Lists a directory, first restoring read permission if the module removed it. */
 async function entriesOf(folder: string): Promise<Dirent[]> {
   try {
     return await readdir(folder, { withFileTypes: true });

@@ -1,18 +1,22 @@
 /**
- * The file behind SKEIN_OUTPUT, in the form that GITHUB_OUTPUT has: `name=value` lines and here-documents
+ * Parses the SKEIN_OUTPUT file. Like GITHUB_OUTPUT, it holds `name=value` lines and here-documents:
  *
  *     report<<END
  *     many lines
  *     END
  *
- * Values are strings, whatever they look like. The last one of a name wins. Empty lines between entries are skipped.
+ * All values are strings. The last value for a name wins, and empty lines between entries are
+ * skipped.
  */
 import { closeSync, constants, fstatSync, openSync, readSync } from 'node:fs';
 import { OUTPUT_FILE_BYTES_MAX } from '../shared/limits.ts';
 import { checkValues, problemOfName } from '../shared/values.ts';
 import type { ValuesResult } from '../shared/values.ts';
 
-/** @param bytes content of the file, at most OUTPUT_FILE_BYTES_MAX. Never throws; a problem names its line. */
+/**
+ * Parses at most OUTPUT_FILE_BYTES_MAX bytes. Never throws; a syntax error is returned with its
+ * line number.
+ */
 export function parseOutput(bytes: Uint8Array): ValuesResult {
   let text: string;
   try {
@@ -58,8 +62,9 @@ export function parseOutput(bytes: Uint8Array): ValuesResult {
 }
 
 /**
- * Reads and parses the file that a module wrote. A missing file has no values. A module can put anything there: what is
- * not a plain file is refused without being opened for long (no blocking on a pipe, no following of links).
+ * Reads and parses a module's SKEIN_OUTPUT file. A missing file has no values. The module may have
+ * replaced the file with anything, so this neither blocks on a pipe nor follows a symlink, and
+ * accepts only a regular file.
  */
 export function readOutput(path: string): ValuesResult {
   let fd: number;

@@ -1,4 +1,6 @@
-/** Makes files of blobs, as they were where they were taken: with their modes and times, links, folders and holes. */
+/**
+ * Recreates files from blobs, preserving permissions, timestamps, symlinks, directories and holes.
+ */
 import { constants, statSync, type Stats } from 'node:fs';
 import { chmod, copyFile, link, mkdir, rm, stat, symlink } from 'node:fs/promises';
 import path from 'node:path';
@@ -11,15 +13,19 @@ import { inParallel } from '../../in-parallel.ts';
 import type { PlacedFile, PlacedInput } from '../shared/messages.ts';
 
 /**
- * Smaller files are copied where the disk cannot clone: a copy is the module's own, to write to as well. Of larger ones a
- * hundred modules would need a hundred times the room.
+ * Files of at least this size are hard-linked if the file system cannot clone them, so that a
+ * hundred modules do not need a hundred copies. Smaller files are copied, and the module may write
+ * to them.
  */
 const LINKED_BYTES_MIN = 256 * 1024 * 1024;
 
-/** Copying so much takes a while, in which somebody may write to it. */
+/**
+ * Copying a blob of this size takes long enough that it is checked again for modification
+ * afterwards.
+ */
 const LONG_BYTES_MIN = 256 * 1024;
 
-/** Only what everybody may read can be shared, since its mode is that of all who share it. */
+/** The mode of hard-linked files. All links share it, so only world-readable files are linked. */
 const SHARED_MODE = 0o444;
 
 export function placeOf(root: string, where: string): string {
@@ -29,18 +35,21 @@ export function placeOf(root: string, where: string): string {
 export class Placer {
   readonly #links: boolean;
   readonly #linkedBytesMin: number;
-  /** Not every file system can. */
+  /** Whether the file system can clone files. It is undefined until the first attempt. */
   #clones: boolean | undefined;
-  /** Time of last change, by name, of what is shared. */
+  /** The modification time of each hard-linked blob, by path. */
   readonly #linked = new Map<string, number>();
 
-  /** @param links false: nothing is shared with the store. */
+  /** @param links Whether large files may be hard-linked to the blob store. */
   constructor(links: boolean, linkedBytesMin = LINKED_BYTES_MIN) {
     this.#links = links;
     this.#linkedBytesMin = linkedBytesMin;
   }
 
-  /** Whoever owns a file may give himself the right to write to it. @returns a shared file that was written to, or '' */
+  /**
+   * Returns a hard-linked blob that has been modified, or ''. Read-only mode does not prevent that,
+   * because the owner can change the mode.
+   */
   changed(): string {
     for (const [file, mtimeMs] of this.#linked) {
       const stats = statSync(file, { throwIfNoEntry: false });
@@ -49,7 +58,10 @@ export class Placer {
     return '';
   }
 
-  /** Throws file-system errors, SkeinError INPUT_MISSING, and what `over` was aborted with. */
+  /**
+   * Creates the files under `root`. Throws file-system errors, SkeinError INPUT_MISSING, and the
+   * abort reason of `over`.
+   */
   async place(root: string, files: readonly PlacedFile[], over: AbortSignal): Promise<void> {
     const folders = files.filter(({ source, link: to }) => source === '' && to === undefined);
     const above = files.map((file) => path.dirname(placeOf(root, file.path)));
@@ -61,12 +73,13 @@ export class Placer {
       if (file.link !== undefined) await this.#link(file, file.link, target);
       else if (file.source !== '') await this.#file(file, target);
     });
-    // Those within come first: nothing can be changed below a folder that is read-only.
+    // Set the modes of the deepest directories first, because nothing can be changed inside a
+    // read-only directory.
     for (const { path: where, marks } of folders.toSorted((a, b) => b.path.length - a.path.length))
       await mark(placeOf(root, where), { executable: true, marks });
   }
 
-  /** Relative: the place as a whole may be moved, and copied. */
+  /** Creates a relative symlink, so that the whole tree can be moved or copied. */
   async #link(
     { path: where, source, ...file }: PlacedFile,
     to: string,
@@ -76,7 +89,7 @@ export class Placer {
     try {
       await symlink(text, target, source === '' ? 'dir' : 'file');
     } catch (error) {
-      // Windows gives this right to few.
+      // Few Windows users may create symlinks, so fall back to a copy.
       if ((error as NodeJS.ErrnoException).code !== 'EPERM' || source === '') throw error;
       await this.#file({ path: where, source, ...file }, target);
     }
@@ -92,12 +105,15 @@ export class Placer {
       (mode & SHARED_MODE) === SHARED_MODE;
     if (isShared && (await this.#share(source, target, stats))) return;
     await copyWithHoles(source, target, stats);
-    // That takes a while.
+    // The blob may have been modified during a long copy.
     if (stats.size >= LONG_BYTES_MIN) await intact(source);
     await mark(target, { executable, marks });
   }
 
-  /** @returns false when a copy is needed, or costs nothing. */
+  /**
+   * Hard-links a blob. Returns false if that fails, or if the file system can clone it for free
+   * instead.
+   */
   async #share(source: string, target: string, { mode, mtimeMs }: Stats): Promise<boolean> {
     this.#clones ??= await isCloned(source, target);
     if (this.#clones) return false;
@@ -105,7 +121,7 @@ export class Placer {
     try {
       await link(source, target);
     } catch {
-      // Another disk, or too many links.
+      // The target is on another file system, or the blob has too many links.
       return false;
     }
     this.#linked.set(source, mtimeMs);
@@ -113,7 +129,7 @@ export class Placer {
   }
 }
 
-/** Whether the disk lets two files share what they hold until one of them changes. */
+/** Tries a copy-on-write clone, and returns whether the file system supports it. */
 async function isCloned(source: string, target: string): Promise<boolean> {
   try {
     await copyFile(source, target, constants.COPYFILE_FICLONE_FORCE);
@@ -124,7 +140,10 @@ async function isCloned(source: string, target: string): Promise<boolean> {
   }
 }
 
-/** What was fetched first may have waited long for the last, and others use it, too. */
+/**
+ * Returns a blob's stats, or throws INPUT_MISSING if it was deleted or modified. It may have been
+ * fetched long ago, and other modules use it too.
+ */
 export async function intact(source: string): Promise<Stats> {
   const stats = await stat(source).catch((error: NodeJS.ErrnoException) => {
     throw error.code === 'ENOENT'
@@ -142,7 +161,10 @@ export async function intact(source: string): Promise<Stats> {
   return stats;
 }
 
-/** @throws SkeinError MODULE_INPUT: files that other machines made may have names that this one cannot give. */
+/**
+ * Checks that an input's file names, which may come from another system, are valid on Windows.
+ * @throws SkeinError MODULE_INPUT
+ */
 export function checkForWindows({ variable, files }: PlacedInput): void {
   const paths = files.map((file) => file.path);
   const refuse = (where: string, why: string): SkeinError =>

@@ -1,6 +1,7 @@
 /**
- * The file behind SKEIN_PROGRESS: the last line counts. Either `0.42 message` or `42% message`, or the blocks that
- * `ffmpeg -progress FILE` writes, whose share of the whole is known when a line `duration=SECONDS` says what the whole is.
+ * Reads the SKEIN_PROGRESS file, in which the last line counts. It accepts `0.42 message`, `42%
+ * message`, and the blocks that `ffmpeg -progress FILE` writes. For ffmpeg, the fraction is known
+ * only if a line `duration=SECONDS` gives the total.
  */
 import { constants } from 'node:fs';
 import { open } from 'node:fs/promises';
@@ -11,7 +12,10 @@ const O_READ = constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOFOLLOW;
 
 const numbered = /^(\d{1,15}(?:\.\d{1,15})?|\.\d{1,15})(%?)(?:\s+(.*))?$/;
 
-/** What a module says of how far it is. `fraction` outside of 0 to 1 is brought there; null = not known. */
+/**
+ * Builds a Progress from untrusted values. A fraction is clamped to 0–1, and becomes null if it is
+ * not a finite number.
+ */
 export function progressOf(fraction: unknown, message: unknown): Progress {
   const share =
     typeof fraction === 'number' && Number.isFinite(fraction)
@@ -20,7 +24,10 @@ export function progressOf(fraction: unknown, message: unknown): Progress {
   return { fraction: share, message: typeof message === 'string' ? oneLine(message) : '' };
 }
 
-/** @param text end of the file; its first line may be a part of one. A last line that has not ended is not read yet. */
+/**
+ * Parses the end of a progress file. The first line may be partial, and an unterminated last line
+ * is ignored.
+ */
 export function parseProgress(text: string): Progress | undefined {
   const lines = text
     .slice(0, text.lastIndexOf('\n') + 1)
@@ -71,7 +78,7 @@ function oneLine(text: string): string {
   ).toWellFormed();
 }
 
-/** Looks at one file again and again, and reads its end when it has changed. */
+/** Polls one progress file, and reads its end whenever it has changed. */
 export class ProgressFile {
   readonly #path: string;
   #seen = '';
@@ -82,7 +89,7 @@ export class ProgressFile {
     this.#path = path;
   }
 
-  /** @returns undefined when nothing new is said, or what is there cannot be read. */
+  /** Returns undefined if the file is unchanged or cannot be read. */
   async read(): Promise<Progress | undefined> {
     if (this.#reading) return undefined;
     this.#reading = true;
@@ -96,7 +103,7 @@ export class ProgressFile {
   }
 
   async #read(): Promise<Progress | undefined> {
-    // Whatever the module made of it: no waiting at a pipe.
+    // The module may have replaced the file with a pipe, so open it without blocking.
     const handle = await open(this.#path, O_READ);
     try {
       const info = await handle.stat();
@@ -111,7 +118,8 @@ export class ProgressFile {
       );
       this.#seen = seen;
       const text = buffer.toString('utf8', 0, bytesRead);
-      // It is said once, at the beginning, and what is read is the end.
+      // Remember the duration, because it is written once at the start and only the end of the file
+      // is read.
       this.#duration = /^duration=.*$/m.exec(text)?.[0] ?? this.#duration;
       return parseProgress(`${this.#duration}\n${text}`);
     } finally {

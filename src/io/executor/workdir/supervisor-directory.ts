@@ -1,6 +1,7 @@
 /**
- * The folder in which one supervisor keeps all that belongs to its executions. People tidy up, and cleaners remove what is
- * old, while the node runs: then it is made again for what comes, and what had begun before has lost its files.
+ * The directory in which one supervisor keeps the files of its executions. A user or a cleanup tool
+ * may delete it while the node runs. It is then recreated for new executions, but running ones have
+ * lost their files.
  */
 import { closeSync, existsSync, mkdirSync, openSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,9 +10,12 @@ import { RoomLately } from './disk-pressure.ts';
 
 export class SupervisorFolder {
   readonly path: string;
-  /** Of the disk that it lies on. */
+  /** Tracks the free space on the directory's disk. */
   readonly room: RoomLately;
-  /** Written once: of all that lies here nothing is older, so a cleaner takes it first. */
+  /**
+   * The path of a marker file. It is the oldest file in the directory, so an age-based cleanup
+   * deletes it first.
+   */
   readonly #mark: string;
   #madeAt = 0;
 
@@ -21,12 +25,15 @@ export class SupervisorFolder {
     this.#mark = join(path, 'here');
   }
 
-  /** When it was made last, of `performance.now`. */
+  /** The time at which the directory was last created, from `performance.now`. */
   get made(): number {
     return this.#madeAt;
   }
 
-  /** Makes it if it is not there. @returns this moment, of `performance.now`. Throws file-system errors. */
+  /**
+   * Creates the directory if needed, and returns the current `performance.now`. Throws file-system
+   * errors.
+   */
   ensure(): number {
     if (existsSync(this.#mark)) return performance.now();
     mkdirSync(this.path, { recursive: true, mode: 0o700 });
@@ -35,16 +42,16 @@ export class SupervisorFolder {
     return this.#madeAt;
   }
 
-  /** @param made what `ensure` gave when something began. @returns whether its files may have been removed since. */
+  /** Whether files may have been deleted since `ensure` returned the time `made`. */
   lostSince(made: number): boolean {
     return made < this.#madeAt || !existsSync(this.#mark);
   }
 }
 
 /**
- * Asked when an execution has failed by itself, for instance with an exit code.
- * @param made what `ensure` of the folder gave when it began.
- * @returns what the node lacked meanwhile, so that the failure says nothing of the module; '' = nothing.
+ * Describes any node condition that may explain an execution's failure, such as a full disk, or
+ * returns ''.
+ * @param made The time that `folder.ensure` returned when the execution started.
  */
 export function lackAtEnd(folder: SupervisorFolder, made: number): string {
   return folder.lostSince(made)

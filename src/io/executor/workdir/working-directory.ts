@@ -1,4 +1,7 @@
-/** The private folder of one `run:` module: its working directory, and the files through which it speaks with Skein. */
+/**
+ * The private directory of one execution. It holds the working directory, the inputs, and the files
+ * through which the module communicates with Skein.
+ */
 import { closeSync, mkdirSync, openSync, rmdirSync, unlinkSync, writeFileSync } from 'node:fs';
 import { rmdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -8,7 +11,7 @@ import { SpareFolders } from './directory-pool.ts';
 export interface WorkFolder {
   readonly path: string;
   readonly work: string;
-  /** Where input files are put. */
+  /** The directory for input files. */
   readonly inputs: string;
   readonly output: string;
   readonly env: Readonly<Record<string, string>>;
@@ -18,22 +21,31 @@ const FILES = ['output', 'progress', 'summary.md', 'params.json', 'command.sh'] 
 const KEPT_FOLDERS = ['in', 'out'] as const;
 const FOLDERS = ['work', ...KEPT_FOLDERS] as const;
 
-/** Of one start of the supervisor, with all that it executes. */
+/** Returns the directory of one start of the supervisor, which holds those of its executions. */
 export function supervisorFolder(workDir: string, boot: string): string {
   return join(workDir, `s-${boot}`);
 }
 
-/** @param folder of the supervisor. */
+/**
+ * Returns the private directory of an execution.
+ * @param folder The supervisor's directory.
+ */
 export function commandFolder(folder: string, id: number): string {
   return join(folder, `x${id}`);
 }
 
-/** Where a file of an input is put. @param where its path in the input, with `/`. */
+/**
+ * Returns the path at which an input file is placed.
+ * @param where The file's path within the input, with `/` as separator.
+ */
 export function inputPath(folder: string, variable: string, where: string): string {
   return join(folder, 'in', variable, ...where.split('/'));
 }
 
-/** @param params JSON text. Throws file-system errors. */
+/**
+ * Creates an execution's directory and files. Throws file-system errors.
+ * @param params JSON text.
+ */
 export function makeWorkFolder(path: string, params: string): WorkFolder {
   if (!spare.take(path)) {
     mkdirSync(path, { recursive: true, mode: 0o700 });
@@ -54,7 +66,8 @@ export function makeWorkFolder(path: string, params: string): WorkFolder {
     work,
     inputs,
     output,
-    // Nobody reads what is left in SKEIN_OUTPUT_DIR and SKEIN_SUMMARY: they are for commands written for the first release.
+    // Skein never reads SKEIN_OUTPUT_DIR or SKEIN_SUMMARY. They exist for commands written for the
+    // first release.
     env: {
       SKEIN_WORK_DIR: work,
       SKEIN_INPUT_DIR: inputs,
@@ -68,16 +81,18 @@ export function makeWorkFolder(path: string, params: string): WorkFolder {
 }
 
 /**
- * What the module was told goes at once, its folders in the background. What cannot be removed goes at the next start of
- * the supervisor.
- * @param isAbandoned nobody is left who knows it, so that it may serve another module under another name.
+ * Deletes an execution's own files, such as its parameters, at once, and its directories in the
+ * background. The next supervisor deletes anything that remains.
+ * @param isAbandoned Whether no process can refer to the directory any more, so that it may be
+ * renamed and reused.
  */
 export function removeWorkFolder(path: string, isAbandoned = false): void {
   for (const name of FILES) {
     try {
       unlinkSync(join(path, name));
     } catch {
-      // It was not made, the module has removed it, or it goes with its folder.
+      // The file was never created, was deleted by the module, or will be deleted with its
+      // directory.
     }
   }
   leftovers.remove({ path, isAbandoned });
@@ -89,15 +104,16 @@ interface Leftover {
 }
 
 /**
- * Folders of modules that have ended, removed a few at a time. Where the disk is told of each block that is free again
- * (`discard`) one folder takes 3 ms, in which no module would begin or end.
+ * Deletes the directories of finished modules in the background, a few at a time. On a disk mounted
+ * with `discard` each takes 3 ms, during which no module could start or end.
  */
 class Leftovers {
   readonly #waiting: Leftover[] = [];
   #lanes = 0;
 
   remove(leftover: Leftover): void {
-    // Who makes folders faster than they can be removed waits for the disk.
+    // If directories pile up faster than they are deleted, delete synchronously to apply
+    // backpressure.
     if (this.#waiting.length >= WAITING_MAX && removedNow(leftover.path)) return;
     this.#waiting.push(leftover);
     if (this.#lanes < LANES) void this.#work();
@@ -107,7 +123,7 @@ class Leftovers {
     this.#lanes += 1;
     for (let next = this.#waiting.pop(); next !== undefined; next = this.#waiting.pop()) {
       const { path, isAbandoned } = next;
-      // A filled one may take long: nobody waits for it.
+      // Deleting a non-empty directory may take long, so `removeFilled` is not awaited.
       await (isAbandoned ? keepUntouched(path) : removeUntouched(path)).catch(() =>
         removeFilled(path),
       );
@@ -116,7 +132,10 @@ class Leftovers {
   }
 }
 
-/** Half of the system's threads: the others write logs and copy files meanwhile. */
+/**
+ * The number of concurrent deletions. It is half of libuv's thread pool, leaving the rest for logs
+ * and file copies.
+ */
 const LANES = 2;
 const WAITING_MAX = 1000;
 const leftovers = new Leftovers();
@@ -126,19 +145,22 @@ function removeFilled(path: string): void {
   removeTree(path).catch(() => {});
 }
 
-/** Rejects when there is something in its working directory. */
+/** Puts a directory into the pool. Rejects if its working directory is not empty. */
 async function keepUntouched(path: string): Promise<void> {
   await rmdir(join(path, 'work'));
   spare.give(path);
 }
 
-/** Rejects when there is something in it. */
+/** Deletes a directory that holds only its empty subdirectories. Rejects otherwise. */
 async function removeUntouched(path: string): Promise<void> {
   for (const name of FOLDERS) await rmdir(join(path, name));
   await rmdir(path);
 }
 
-/** @returns whether it was empty, and is gone. */
+/**
+ * Deletes a directory synchronously if it holds only its empty subdirectories. Returns whether it
+ * did.
+ */
 function removedNow(path: string): boolean {
   try {
     for (const name of FOLDERS) rmdirSync(join(path, name));

@@ -1,13 +1,14 @@
 /**
- * One `run:` module in the supervisor.
+ * The state machine of one `run:` module in the supervisor.
  *
- *     new ─▶ preparing ─▶ running ─▶ lingering ─▶ settling ─▶ ended       by itself
+ *     new ─▶ preparing ─▶ running ─▶ lingering ─▶ settling ─▶ ended       exited by itself
  *                            │           ▲
  *                            ▼           └──────────┐
- *                        stopping ─▶ killing ─▶ killed ─▶ ended           cancelled, too slow, fenced
+ *                        stopping ─▶ killing ─▶ killed ─▶ ended           cancelled, timed out or fenced
  *                        (SIGTERM)  (SIGKILL)
  *
- * A command without a process ends at once when it is told to. What ended by itself is not told to end.
+ * Cancelling a command that has no process yet ends it at once. Cancelling one that has already
+ * exited does not change its result.
  */
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
@@ -25,10 +26,13 @@ import { codeOfError, messageOfError, tailAtEnd } from '../../shared/node-condit
 import { OutputLog } from '../../process/output-log.ts';
 import type { WorkFolder } from '../../workdir/working-directory.ts';
 
-/** The first look whether a group that got SIGTERM is empty comes so soon; each later one after twice the time. */
+/** After SIGTERM, the process group is polled at this interval, which doubles up to the maximum. */
 const GROUP_POLL_MS = 20;
 const GROUP_POLL_MAX_MS = 250;
-/** The folder of a longer command is not used again: it gains little, and may have given it to a container. */
+/**
+ * The directory of a longer command is not reused. Reuse would gain little, and the command may
+ * have mounted it in a container.
+ */
 const BRIEF_MS = 100;
 
 /** Head of a command's `start` message. The body is written to SKEIN_PARAMS_FILE unchanged. */
@@ -37,7 +41,9 @@ export interface RunHead extends JobHead {
   readonly env: Readonly<Record<string, string>>;
 }
 
-/** `code`: why the command is made to end; '' = it ended by itself. */
+/**
+ * The states of a command. `code` is the reason it is being stopped, or '' if it exited by itself.
+ */
 type State =
   | { readonly name: 'new' | 'preparing' | 'ended' }
   | { readonly name: 'running' | 'settling'; readonly process: CommandProcess }
@@ -56,10 +62,10 @@ export class CommandJob implements Job {
   readonly #log: OutputLog;
   readonly #files: JobFiles;
   readonly #startedAt = performance.now();
-  /** What `ensure` of the supervisor's folder gave when the command began. */
+  /** The time that `SupervisorFolder.ensure` returned when the command started. */
   #madeAt = 0;
   #state: State = { name: 'new' };
-  /** Timers of the present state: the next state clears them. */
+  /** The timers of the current state. Every transition clears them. */
   #timers: NodeJS.Timeout[] = [];
   #timeout: NodeJS.Timeout | undefined;
 
@@ -72,7 +78,7 @@ export class CommandJob implements Job {
     this.#files = new JobFiles(id, head, tools);
   }
 
-  /** The group that all processes of the command belong to, as long as it has not ended. */
+  /** The ID of the command's process group, or undefined before it starts and after it ends. */
   get processGroup(): number | undefined {
     return this.#process?.pid;
   }
@@ -81,14 +87,17 @@ export class CommandJob implements Job {
     return 'process' in this.#state ? this.#state.process : undefined;
   }
 
-  /** Passes on what the command has said of how far it is, if that is new. */
+  /** Reports the content of the command's SKEIN_PROGRESS file if it has changed. */
   async readProgress(): Promise<void> {
     const progress = await this.#process?.readProgress();
     if (progress !== undefined && this.#state.name !== 'ended')
       this.#tools.onProgress(this.id, progress);
   }
 
-  /** new → preparing, and on to running at once when no file has to be put into place. @param params JSON text. */
+  /**
+   * Moves from new to preparing, and synchronously on to running if no hook has to run first.
+   * @param params JSON text.
+   */
   start(params: string): void {
     this.#become({ name: 'preparing' }, 'new');
     const { timeoutMs } = this.#head;
@@ -116,7 +125,10 @@ export class CommandJob implements Job {
     }
   }
 
-  /** preparing → running. @param places variables that tell where files are. */
+  /**
+   * Moves from preparing to running.
+   * @param places The environment variables that the hooks returned.
+   */
   #run(folder: WorkFolder, places: Readonly<Record<string, string>>): void {
     const { scope, boot } = this.#tools.init;
     const process = startCommand({
@@ -133,7 +145,7 @@ export class CommandJob implements Job {
     if (process !== undefined) this.#become({ name: 'running', process }, 'preparing');
   }
 
-  /** preparing → ended, unless it was cancelled meanwhile. */
+  /** Moves from preparing to ended, unless the command was cancelled in the meantime. */
   #onStartFailed(error: unknown): void {
     if (this.#state.name === 'preparing') this.#end(notStarted(error));
   }
@@ -163,7 +175,7 @@ export class CommandJob implements Job {
     }
   }
 
-  /** running → stopping. */
+  /** Moves from running to stopping: sends SIGTERM and starts the grace period. */
   #terminate(process: CommandProcess, code: ErrorCode): void {
     this.#become({ name: 'stopping', process, code }, 'running');
     process.terminate();
@@ -171,7 +183,7 @@ export class CommandJob implements Job {
     this.#after(graceMs, () => void this.#kill(process, code));
   }
 
-  /** running, stopping → killing → lingering, or killed while the system still holds the process. */
+  /** Moves to killing, and then to lingering, or to killed if the shell has not exited yet. */
   async #kill(process: CommandProcess, code: ErrorCode): Promise<void> {
     this.#become({ name: 'killing', process, code }, 'running', 'stopping');
     await process.killTree();
@@ -190,26 +202,35 @@ export class CommandJob implements Job {
     else if (state.name === 'stopping') this.#awaitGroup(state.process, state.code, GROUP_POLL_MS);
   }
 
-  /** The shell dies of SIGTERM at once; what it started has the rest of the grace time. */
+  /**
+   * Waits for the process group to empty. The shell dies of SIGTERM at once, but its children get
+   * the rest of the grace period.
+   */
   #awaitGroup(process: CommandProcess, code: ErrorCode, pollMs: number): void {
     if (!process.groupLives) return void this.#kill(process, code);
     const nextMs = Math.min(2 * pollMs, GROUP_POLL_MAX_MS);
     this.#after(pollMs, () => this.#awaitGroup(process, code, nextMs));
   }
 
-  /** running, killing, killed → lingering: what was printed may still be on its way. */
+  /** Moves to lingering, in which output that is still in the pipe is read. */
   #linger(process: CommandProcess, code: ErrorCode | ''): void {
     this.#become({ name: 'lingering', process, code }, 'running', 'killing', 'killed');
     if (process.outputEnded) this.#onOutputEnd();
     else this.#awaitOutput();
   }
 
-  /** Output is waited for only so long: a process that left the group may hold the pipe open for ever. */
+  /**
+   * Waits a bounded time for the rest of the output, because a process that left the group may keep
+   * the pipe open forever.
+   */
   #awaitOutput(): void {
     this.#after(LINGER_MS, () => (this.#log.full ? this.#awaitOutput() : this.#onOutputEnd()));
   }
 
-  /** lingering → ended as it was told to, or settling. A command may also print nothing more long before it ends. */
+  /**
+   * Moves from lingering to settling, or to ended if the command was stopped. In other states it
+   * does nothing, since a command may close its output long before it exits.
+   */
   #onOutputEnd(): void {
     const state = this.#state;
     if (state.name !== 'lingering') return;
@@ -220,17 +241,17 @@ export class CommandJob implements Job {
     else this.#end(this.#stopped(state.code));
   }
 
-  /** lingering → settling → ended, of what has failed by being slow. */
+  /** Ends a command that timed out, after running the hooks for a failure. */
   async #settleLate(process: CommandProcess): Promise<void> {
     this.#become({ name: 'settling', process }, 'lingering');
     const taken = await this.#files.afterFailure();
     this.#end({ ...this.#stopped('MODULE_TIMEOUT'), taken });
   }
 
-  /** lingering → settling → ended. */
+  /** Ends a command that exited by itself, after determining its result. */
   async #settle(process: CommandProcess): Promise<void> {
     this.#become({ name: 'settling', process }, 'lingering');
-    // The module is what its command is: what it left in the background ends with it.
+    // A module ends with its command, so kill any background processes that it left.
     process.killGroup();
     const verdict = await verdictOn({
       exit: process.exit,
@@ -268,7 +289,7 @@ export class CommandJob implements Job {
     return { code, message: stopMessage(code, this.#head.timeoutMs) };
   }
 
-  /** The only way from one state to another. */
+  /** Performs a state transition, asserting that the current state is one of `from`. */
   #become(next: State, ...from: readonly State['name'][]): void {
     const { name } = this.#state;
     assert(from.includes(name), `a command that is ${name} cannot be ${next.name}`);
@@ -276,7 +297,7 @@ export class CommandJob implements Job {
     this.#state = next;
   }
 
-  /** Calls back if the command is still in the same state by then. */
+  /** Calls back after a delay, unless the state has changed by then. */
   #after(delayMs: number, callback: () => void): void {
     this.#timers.push(setTimeout(callback, Math.min(delayMs, TIMER_MS_MAX)));
   }

@@ -1,4 +1,7 @@
-/** The process of one `run:` module: a shell that leads a session and group of its own, and the pipe that it prints to. */
+/**
+ * The process of one `run:` module: a shell in its own session and process group, and the pipe for
+ * its output.
+ */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { constants } from 'node:os';
@@ -19,11 +22,11 @@ import { ProgressFile } from '../../workdir/progress-file.ts';
 import { shellArguments, type Shell } from './shell.ts';
 import type { WorkFolder } from '../../workdir/working-directory.ts';
 
-/** How a shell says that its last command was ended by SIGKILL. */
+/** The exit code of a shell whose last command was killed by SIGKILL. */
 const KILLED_CODE = 128 + constants.signals.SIGKILL;
 
 export interface CommandTools extends JobTools {
-  /** Is undefined if the node has neither bash nor sh. */
+  /** The shell for commands, or undefined if the node has neither bash nor sh. */
   readonly shell: Shell | undefined;
   readonly launchers: Launchers;
 }
@@ -31,30 +34,33 @@ export interface CommandTools extends JobTools {
 export interface CommandInit {
   readonly command: string;
   readonly folder: WorkFolder;
-  /** Variables of the module, besides those of the node and of the folder. */
+  /** The module's environment variables. Those of the node and of `folder` are added to them. */
   readonly env: Readonly<Record<string, string>>;
-  /** What all processes of the module carry in their environment. */
+  /** The mark that every process of the module inherits in its environment. */
   readonly mark: string;
   readonly log: OutputLog;
   readonly tools: Pick<
     CommandTools,
     'init' | 'shell' | 'pipes' | 'launchers' | 'killer' | 'memory'
   >;
-  /** There is no process, as is known a moment after `startCommand`. */
+  /** Is called shortly after `startCommand` if the process could not be created. */
   readonly onStartFailed: (error: Error) => void;
   readonly onExit: () => void;
-  /** Nobody is left who could print. */
+  /** Is called when every process has closed the output pipe. */
   readonly onOutputEnd: () => void;
 }
 
-/** @returns undefined when there is no process; `onStartFailed` says why. Throws file-system errors, and what `spawn` throws. */
+/**
+ * Starts the shell. Returns undefined if that fails, and calls `onStartFailed` with the reason.
+ * Throws file-system errors and the errors of `spawn`.
+ */
 export function startCommand(init: CommandInit): CommandProcess | undefined {
   const { log, tools } = init;
   const start = startOf(init);
   const pipe: OutputPipe = new OutputPipe(
     tools.pipes,
     (bytes) => {
-      // What the disk does not take at once stays in the pipe, and the command waits.
+      // If the disk falls behind, stop reading, so that the pipe fills up and the command blocks.
       if (log.append(bytes)) return;
       pipe.pause();
       log.whenDrained(() => pipe.resume());
@@ -72,7 +78,9 @@ export function startCommand(init: CommandInit): CommandProcess | undefined {
 
 type Start = Omit<LaunchRequest, 'output'>;
 
-/** What is executed, whoever starts it. Throws file-system errors. */
+/**
+ * Builds the arguments, environment and working directory of the shell. Throws file-system errors.
+ */
 function startOf({ command, folder, env, mark, tools }: CommandInit): Start {
   const { shell } = tools;
   if (shell === undefined) throw new Error('neither bash nor sh was found on PATH');
@@ -84,7 +92,10 @@ function startOf({ command, folder, env, mark, tools }: CommandInit): Start {
   return { argv, env: short, cwd: folder.work };
 }
 
-/** By a launcher. @returns its process id; undefined when none can take it. */
+/**
+ * Starts the shell through a launcher. Returns its process ID, or undefined if no launcher can take
+ * it.
+ */
 function launched(
   start: Start,
   pipe: OutputPipe,
@@ -100,7 +111,7 @@ function launched(
   return pid;
 }
 
-/** By this process. @returns its process id; undefined when there is no process. */
+/** Spawns the shell directly. Returns its process ID, or undefined if spawning failed. */
 function spawned(
   { argv: [program = '', ...args], env, cwd }: Start,
   pipe: OutputPipe,
@@ -113,7 +124,8 @@ function spawned(
       cwd,
       env,
       stdio: ['ignore', pipe.target, pipe.target],
-      // Own session and process group: signals reach all of it, and none of ours reach it.
+      // With its own session and process group, the whole command can be signalled, and signals to
+      // the supervisor's group do not reach it.
       detached: true,
       windowsHide: true,
     });
@@ -133,7 +145,7 @@ function spawned(
 }
 
 export class CommandProcess {
-  /** Process id of the shell, and of its group. */
+  /** The ID of the shell's process and of its process group. */
   readonly pid: number;
   readonly #pipe: OutputPipe;
   readonly #progress: ProgressFile;
@@ -153,59 +165,64 @@ export class CommandProcess {
     this.#memory = this.#watch.begin(pid);
   }
 
-  /** Whether the shell has not ended yet. */
+  /** Whether the shell is still running. */
   get running(): boolean {
     return this.#end === undefined;
   }
 
-  /** How the shell ended. */
+  /** The shell's exit status. The code and signal are null while it is running. */
   get exit(): CommandEnd {
     return this.#end ?? { code: null, signal: null, isAlone: false };
   }
 
-  /** What it took of the memory, and whether there was enough: known for good once the shell has ended. */
+  /**
+   * The command's peak memory use, and whether the OOM killer hit it. Both are final once the shell
+   * has exited.
+   */
   get memory(): Readonly<MemoryUse> {
     return this.#memory;
   }
 
-  /** Whether all that was printed has been read. */
+  /** Whether all of the command's output has been read. */
   get outputEnded(): boolean {
     return this.#pipe.ended;
   }
 
-  /** Whether the shell, or what it started and has not left its group, lives. */
+  /** Whether any process in the shell's group is still alive. */
   get groupLives(): boolean {
     return groupLives(this.pid);
   }
 
-  /** The shell has ended: nobody looks at its memory any more. */
+  /** Records the shell's exit and stops sampling its memory. */
   ended(end: CommandEnd): void {
     this.#end = end;
     this.#watch.end(this.#memory, end.signal === 'SIGKILL' || end.code === KILLED_CODE);
   }
 
-  /** SIGTERM for the group. */
+  /** Sends SIGTERM to the process group. */
   terminate(): void {
     noteTree(this.#tree);
     killQuietly(-this.pid, 'SIGTERM');
   }
 
-  /** SIGKILL for the group: what a command left in the background when it ended. */
+  /**
+   * Sends SIGKILL to the background processes that remain in the group after the shell has exited.
+   */
   killGroup(): void {
     if (!this.exit.isAlone) killQuietly(-this.pid);
   }
 
-  /** SIGKILL for the whole tree, until nothing of it is left that can be ended. */
+  /** Sends SIGKILL to the whole process tree, until no killable process is left. */
   async killTree(): Promise<void> {
     await this.#killer.kill(this.#tree);
   }
 
-  /** @returns undefined when the command has said nothing new of how far it is. */
+  /** Returns the command's progress, or undefined if it has not changed since the last call. */
   readProgress(): Promise<Progress | undefined> {
     return this.#progress.read();
   }
 
-  /** Reads no more of what is printed. */
+  /** Stops reading the command's output. */
   close(): void {
     this.#pipe.close();
   }

@@ -1,4 +1,7 @@
-/** What a command that ended by itself has come to: its values and files, or why it failed and whose fault that is. */
+/**
+ * Determines the result of a command that exited by itself: its values and files, or its error and
+ * whether the module or the node caused it.
+ */
 import { existsSync } from 'node:fs';
 import { constants } from 'node:os';
 import { setTimeout } from 'node:timers/promises';
@@ -19,32 +22,32 @@ import { readOutput } from '../../workdir/output-file.ts';
 import { endedByStopSignal, SIGNAL_SPREAD_MS } from '../../process/stop-signals.ts';
 
 export interface Verdict {
-  /** '' = succeeded. */
+  /** The error code, or '' on success. */
   readonly code: ErrorCode | '';
   readonly message: string;
-  /** Output values as JSON text. */
+  /** The output values as JSON text. */
   readonly values?: string;
   readonly taken?: readonly TakenFile[];
 }
 
-/** An execution whose command has ended. */
+/** The facts about an exited command from which its result is determined. */
 export interface EndedCommand {
   readonly exit: CommandExit;
   readonly memory: Pick<MemoryUse, 'peak' | 'starved'>;
   readonly head: JobHead;
   readonly files: JobFiles;
-  /** @returns the end of what it printed. */
+  /** Returns the tail of the command's output. */
   readonly printed: () => string;
-  /** What `ensure` of the supervisor's folder gave when it began. */
+  /** The time that `SupervisorFolder.ensure` returned when the command started. */
   readonly madeAt: number;
-  /** Of `performance.now`. */
+  /** The start time, from `performance.now`. */
   readonly startedAt: number;
   readonly tools: Pick<JobTools, 'root' | 'signals'>;
 }
 
 export async function verdictOn(command: EndedCommand): Promise<Verdict> {
   const verdict = await outcomeOf(command);
-  // What the node is to blame for is no failure of the module: it is executed again.
+  // A NODE_* error is not the module's failure. The module is requeued, so nothing is collected.
   const hasFailed = verdict.code !== '' && !verdict.code.startsWith('NODE_');
   return hasFailed ? { ...verdict, taken: await command.files.afterFailure() } : verdict;
 }
@@ -68,7 +71,8 @@ async function success(command: EndedCommand): Promise<Verdict> {
   const { files } = command;
   const rejected = files.verify();
   if (rejected !== undefined) return rejected;
-  // A module may remove the file, and then it has no values; but not when others have removed it.
+  // A module that deletes SKEIN_OUTPUT simply has no values. If the node lost the file, that is an
+  // error.
   if (!existsSync(files.output) && lackOf(command) !== '')
     return failure(command, 'MODULE_OUTPUT', 'what it had written is gone');
   const read = readOutput(files.output);
@@ -82,7 +86,11 @@ async function success(command: EndedCommand): Promise<Verdict> {
   }
 }
 
-/** The node may be to blame for what looks like the module's failure. An effectful module has ended all the same: `retry` says whether it is done again. */
+/**
+ * Attributes a failure to the node if the node ran out of resources or was being stopped. An
+ * effectful module is not requeued for a lack of resources; its `retry` decides whether it runs
+ * again.
+ */
 function failure(command: EndedCommand, code: ErrorCode, message: string): Verdict {
   const lack = lackOf(command);
   if (lack !== '' && command.head.effectful) return { code, message: `${message}; ${lack}` };
@@ -100,7 +108,7 @@ function stoppedFromOutside({ tools, startedAt }: EndedCommand): boolean {
   return tools.signals.heardSince(startedAt);
 }
 
-/** Shells report how their last command ended in numbers; this says them in words. */
+/** Explains the exit codes that have a special meaning in shells. */
 function exitMessage(code: number, { files, printed }: EndedCommand): string {
   if (hasMarkBeforeProgram(printed()))
     return `exit code ${code}: a script begins with an invisible mark (U+FEFF) before its \`#!\`: save it as UTF-8 without BOM`;

@@ -1,22 +1,30 @@
 /**
- * Why a program that is there was not executed. Shells say no more than 126 or 127, and print words that few understand
- * ("required file not found"), so this looks at the file that they name.
+ * Explains why an existing program could not be executed. Shells only return 126 or 127 and print
+ * obscure messages such as "required file not found", so this inspects the file that the message
+ * names.
  */
 import { closeSync, existsSync, openSync, readSync, statSync } from 'node:fs';
 import { isAbsolute, resolve } from 'node:path';
 
-/** Shells print `NAME: line 3: FILE: why`, in the language of the node; dash leaves out the word. */
+/** Matches a shell's `NAME: line 3: FILE: reason` in any locale. dash omits the word "line". */
 const COMPLAINT = /: (?:\S+ )?\d+ ?: (.+?) ?: /;
-/** What `env` prints when its line ends as on Windows: env: ‘python3\r’: … */
+/** Matches the error of `env` for a `#!` line with a Windows line ending: env: ‘python3\r’: … */
 const ENV_COMPLAINT = /\benv: .*\\r\W/;
-/** The complaint comes last, but for what was in the background. */
+/**
+ * The number of final lines to search. Only output from background processes can follow the shell's
+ * error.
+ */
 const LINES_MAX = 10;
-/** Linux reads no more of the first line. */
+/** Linux reads at most this much of a `#!` line. */
 const FIRST_LINE_BYTES = 256;
 
 const windowsLines = 'has the line ends of Windows: save it with those of Unix (LF)';
 
-/** @param printed its end is enough. @param script the command itself, when another program reads it. @returns undefined when nothing is known. */
+/**
+ * Returns the reason, or undefined if none is found.
+ * @param printed The tail of the command's output.
+ * @param script The file that holds the command, if it has a `#!` line.
+ */
 export function whyNotExecuted(
   printed: string,
   { work, script }: { readonly work: string; readonly script: string },
@@ -33,8 +41,9 @@ export function whyNotExecuted(
 }
 
 /**
- * Some editors put an invisible mark (U+FEFF) in front of a script. The system does not see its `#!` then, and the shell
- * reads it as its own language, which may end in any way.
+ * Whether the output shows a script that starts with a byte order mark (U+FEFF), which some editors
+ * add. The kernel then misses the `#!` and the shell interprets the script itself, with any exit
+ * code.
  */
 export function hasMarkBeforeProgram(printed: string): boolean {
   return printed.includes(': \ufeff#!');
@@ -51,7 +60,7 @@ function troubleWith(file: string): string | undefined {
       ? windowsLines
       : `is to be read by ${program}, which this node does not have`;
   } catch {
-    // The module may have removed it, or may not read it.
+    // The module may have deleted the file or made it unreadable.
     return undefined;
   }
 }

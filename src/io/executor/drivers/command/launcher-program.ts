@@ -1,39 +1,51 @@
 /**
- * What a launcher executes. It is Perl, which nearly every Linux has: a process of it is forked in a tenth of the time that
- * the supervisor takes, and unlike a shell it can make a session, tell a signal from an exit code, and hand on an environment
- * untouched. It loads no module, so it calls the system by numbers.
+ * The program that a launcher runs. It is written in Perl, which nearly every Linux system has.
+ * Perl forks in a tenth of the supervisor's time and, unlike a shell, can create a session,
+ * distinguish a signal from an exit code, and pass on an environment unchanged. The program loads
+ * no Perl modules, so it makes system calls by number.
  *
  *     launcher                                    supervisor (descriptor 3)
- *     forks; the child makes its session    ──▶   ready PID
- *     the child turns into the shell        ◀──   a request
- *       or cannot                           ──▶   failed ERRNO
- *     the child has ended                   ──▶   ended STATUS ALONE
- *     waits until all that it left is gone, and begins again
+ *     forks; the child creates a session    ──▶   ready PID
+ *     the child execs the shell             ◀──   a request
+ *       or the exec fails                   ──▶   failed ERRNO
+ *     the child has exited                  ──▶   ended STATUS ALONE
+ *     waits for all leftover processes, then starts over
  */
 
-/** `machine` is what the header of a program says of the processor that it is made for. */
+/**
+ * System call numbers by architecture. `machine` is the ELF header's code for that architecture.
+ */
 const systems: Partial<Record<NodeJS.Architecture, Readonly<Record<Call | 'machine', number>>>> = {
   x64: { machine: 62, prctl: 157, setsid: 112, openat: 257, dup3: 292, execve: 59 },
   arm64: { machine: 183, prctl: 167, setsid: 157, openat: 56, dup3: 24, execve: 221 },
 };
 type Call = 'prctl' | 'setsid' | 'openat' | 'dup3' | 'execve';
 
-/** In lists of processes. Who ends all that is called `perl` does not meet it. */
+/**
+ * The launcher's name in process lists. It differs from `perl` so that killing all Perl processes
+ * spares it.
+ */
 export const LAUNCHER_NAME = 'skein-launcher';
 
-/** Linux takes so much of arguments and environment whatever the limits are, pointers included; `spawn` judges what is more. */
+/**
+ * Linux always accepts this many bytes of arguments and environment, including pointers. Larger
+ * requests go through `spawn`.
+ */
 const REQUEST_BYTES_MAX = 64 * 1024;
 
 export interface LaunchRequest {
-  /** Path of the program, then its arguments. */
+  /** The path of the program, followed by its arguments. */
   readonly argv: readonly string[];
   readonly env: Readonly<Record<string, string>>;
   readonly cwd: string;
-  /** Named pipe for stdout and stderr, which somebody has open for reading. */
+  /** Path of the named pipe for stdout and stderr. It must already be open for reading. */
   readonly output: string;
 }
 
-/** Its length, then texts with a zero byte behind each. @returns undefined when it is too long, or a text holds such a byte. */
+/**
+ * Encodes a request as its length followed by NUL-terminated strings. Returns undefined if the
+ * request is too long or a string contains a NUL byte.
+ */
 export function encodeRequest({ argv, env, cwd, output }: LaunchRequest): Buffer | undefined {
   const texts = [cwd, output, String(argv.length), ...argv];
   for (const name in env) texts.push(`${name}=${env[name]}`);
@@ -43,7 +55,10 @@ export function encodeRequest({ argv, env, cwd, output }: LaunchRequest): Buffer
   return bytes.byteLength > REQUEST_BYTES_MAX ? undefined : bytes;
 }
 
-/** @returns undefined on a system whose numbers are not known. */
+/**
+ * Returns the Perl source, or undefined on a platform whose system call numbers are not listed
+ * above.
+ */
 export function launcherProgram(): string | undefined {
   const system = process.platform === 'linux' ? systems[process.arch] : undefined;
   if (system === undefined) return undefined;

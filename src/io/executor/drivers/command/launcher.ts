@@ -1,9 +1,10 @@
 /**
- * A small process that starts commands in the supervisor's place, one at a time (`launcher-program.ts`). The process of the
- * next command is forked ahead and waits, so its id is known, and it can be killed, before it is told what to execute.
+ * A launcher is a small process that starts commands on behalf of the supervisor, one at a time
+ * (`launcher-program.ts`). It forks the next command's process in advance, so the supervisor has
+ * the process ID, and can kill the process, before any user code runs.
  *
- *     forking ─▶ ready ─▶ running ─▶ forking         the command left no process
- *                            └─────▶ holding ─▶ ready    when all that it left is gone
+ *     forking ─▶ ready ─▶ running ─▶ forking            the command left no process behind
+ *                            └─────▶ holding ─▶ ready   after its leftover processes have exited
  */
 import { spawn } from 'node:child_process';
 import { Socket } from 'node:net';
@@ -15,7 +16,7 @@ import { LAUNCHER_NAME } from './launcher-program.ts';
 import { LAUNCHER_IDLE_MS } from '../../shared/limits.ts';
 import { MARKER_VARIABLE } from '../../shared/messages.ts';
 
-/** Of what `wait` gives: the signal that ended a process, or 0. */
+/** The bits of a `wait` status that hold the terminating signal, or 0 after a normal exit. */
 const SIGNAL_BITS = 0x7f;
 
 export interface CommandExit {
@@ -24,19 +25,25 @@ export interface CommandExit {
 }
 
 export interface CommandEnd extends CommandExit {
-  /** It is certain that nothing which the command started is alive. */
+  /** Whether it is certain that no process started by the command is still alive. */
   readonly isAlone: boolean;
-  /** Why the shell could not be executed; code and signal are null then. */
+  /** The reason the shell could not be executed. If it is set, `code` and `signal` are null. */
   readonly error?: Error;
 }
 
 export interface LauncherInit {
   readonly perl: string;
   readonly program: string;
-  /** By which it is killed with all else of its supervisor. */
+  /**
+   * The mark in the launcher's environment, by which it is killed along with its supervisor's other
+   * processes.
+   */
   readonly mark: string;
   readonly onReady: (launcher: Launcher) => void;
-  /** Called once. @param hadCommand nobody will tell how that one ends. */
+  /**
+   * Is called once, when the launcher can no longer be used.
+   * @param hadCommand Whether a command was running, whose exit will now never be reported.
+   */
   readonly onGone: (launcher: Launcher, hadCommand: boolean) => void;
 }
 
@@ -52,9 +59,9 @@ type State =
   | { readonly name: 'holding'; readonly pid: number };
 
 export class Launcher {
-  /** Also of its group, which no command is in. */
+  /** The ID of the launcher's process and of its process group, which contains no command. */
   readonly pid: number;
-  /** Of `performance.now`. */
+  /** The start time, from `performance.now`. */
   readonly startedAt = performance.now();
   readonly #init: LauncherInit;
   readonly #channel: Socket;
@@ -62,13 +69,13 @@ export class Launcher {
   #state: State = { name: 'forking' };
   #unread = '';
 
-  /** Throws when there is no process. */
+  /** Throws if the process cannot be started. */
   constructor(init: LauncherInit) {
     this.#init = init;
     const child = spawn(init.perl, [], {
       argv0: LAUNCHER_NAME,
       cwd: '/',
-      // Nothing of the user's reaches Perl: no options, no libraries, no locale.
+      // Perl gets none of the user's environment, which could set options, libraries or a locale.
       env: { [MARKER_VARIABLE]: init.mark },
       stdio: ['pipe', 'ignore', 'ignore', 'pipe'],
       detached: true,
@@ -83,7 +90,8 @@ export class Launcher {
     channel.on('data', (bytes: Buffer) => this.#onText(bytes.toString('latin1')));
     channel.on('error', () => channel.destroy());
     channel.on('close', () => this.dismiss());
-    // A child that waits keeps the socket open. Of a command that runs the end may still be unread.
+    // The waiting child keeps the socket open, so watch for the exit too. If a command is running,
+    // its exit status may still be unread.
     child.on('exit', () => this.#state.name !== 'running' && this.dismiss());
     this.#idle = setTimeout(
       () => this.#state.name === 'ready' && this.dismiss(),
@@ -91,12 +99,18 @@ export class Launcher {
     ).unref();
   }
 
-  /** Process id of a command that has ended, as long as processes that it left are children of this one. */
+  /**
+   * The process ID of a finished command whose leftover processes are still children of this
+   * launcher.
+   */
   get holdsFor(): number | undefined {
     return this.#state.name === 'holding' ? this.#state.pid : undefined;
   }
 
-  /** ready → running. @returns the process id of the command, which leads a session and a group. */
+  /**
+   * Moves from ready to running. Returns the command's process ID, which is also its session and
+   * group ID.
+   */
   launch(request: Uint8Array, onEnd: (end: CommandEnd) => void): number {
     const state = this.#state;
     assert(state.name === 'ready', `a launcher that is ${state.name} cannot start a command`);
@@ -105,7 +119,10 @@ export class Launcher {
     return state.pid;
   }
 
-  /** It ends when it has no children any more; the one that waits ends at once. */
+  /**
+   * Closes the launcher's socket. Its waiting child exits at once, and the launcher exits when it
+   * has no children left.
+   */
   dismiss(): void {
     const { name } = this.#state;
     if (name === 'gone') return;
@@ -126,7 +143,7 @@ export class Launcher {
     }
   }
 
-  /** forking, holding → ready. */
+  /** Moves from forking or holding to ready. */
   #onReady(pid: number): void {
     if (this.#state.name === 'gone') return;
     this.#state = { name: 'ready', pid };
@@ -141,13 +158,17 @@ export class Launcher {
     this.#state = { ...this.#state, error };
   }
 
-  /** running → forking, holding. @param status as `wait` gives it. */
+  /**
+   * Moves from running to forking or holding.
+   * @param status The status that `wait` returned.
+   */
   #onEnded(status: number, isAlone: boolean): void {
     const state = this.#state;
-    // Somebody has killed the child that waited.
+    // The waiting child was killed from outside.
     if (state.name !== 'running') return this.dismiss();
     this.#state = isAlone ? { name: 'forking' } : { name: 'holding', pid: state.pid };
-    // After a signal it forks no more. One that holds processes is given up with them.
+    // The launcher stops forking after a child dies of a signal. If it holds leftover processes, it
+    // is dismissed when they are swept.
     if (isAlone && (status & SIGNAL_BITS) !== 0) this.dismiss();
     const { error } = state;
     state.onEnd(
@@ -162,7 +183,7 @@ function exitOf(status: number): CommandExit {
   const number = status & SIGNAL_BITS;
   if (number === 0) return { code: status >> 8, signal: null };
   const signal = Object.entries(constants.signals).find(([, each]) => each === number)?.[0];
-  // Real-time signals have no names: they are told as a shell tells them.
+  // Real-time signals have no names, so report them as a shell does, as 128 plus the number.
   return signal === undefined
     ? { code: 128 + number, signal: null }
     : { code: null, signal: signal as NodeJS.Signals };

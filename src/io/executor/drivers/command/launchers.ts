@@ -1,6 +1,7 @@
 /**
- * The launchers of a supervisor. Nobody waits for one: a command that finds none ready is started by the supervisor itself.
- * They come when commands follow each other closely, and go when there is nothing to do.
+ * The supervisor's pool of launchers. A command never waits for one: if none is ready, the
+ * supervisor spawns the command itself. Launchers are added when commands follow each other
+ * closely, and exit when idle.
  */
 import { performance } from 'node:perf_hooks';
 import { encodeRequest, launcherProgram, type LaunchRequest } from './launcher-program.ts';
@@ -9,12 +10,12 @@ import { LAUNCHER_IDLE_MS, LAUNCHER_RETRY_MS } from '../../shared/limits.ts';
 import type { StopSignals } from '../../process/stop-signals.ts';
 
 export interface LaunchersInit {
-  /** undefined = there is none, and so there are no launchers. */
+  /** The path of Perl. If it is undefined, no launchers are used. */
   readonly perl: string | undefined;
   readonly countMax: number;
   readonly mark: string;
   readonly signals: Pick<StopSignals, 'heardSince'>;
-  /** One was killed while its command ran. */
+  /** Is called if a launcher is killed while its command is running. */
   readonly onLost: () => void;
 }
 
@@ -22,9 +23,14 @@ export class Launchers {
   readonly #init: LaunchersInit;
   readonly #program = launcherProgram();
   readonly #all = new Set<Launcher>();
-  /** The last is taken first, so that those which are not needed stay idle and go. */
+  /**
+   * The ready launchers. The most recent is used first, so that surplus ones stay idle and exit.
+   */
   #ready: Launcher[] = [];
-  /** Has not been ready yet. One at a time, or a burst of commands would start as many launchers. */
+  /**
+   * The launcher that is still starting. Only one starts at a time, or a burst of commands would
+   * start one each.
+   */
   #newest: Launcher | undefined;
   #askedAt = -Infinity;
   #failedAt = -Infinity;
@@ -33,12 +39,13 @@ export class Launchers {
     this.#init = init;
   }
 
-  /** @returns the process id of the command; undefined when no launcher can take it now. */
+  /** Starts a command and returns its process ID, or undefined if no launcher can take it now. */
   launch(request: LaunchRequest, onEnd: (end: CommandEnd) => void): number | undefined {
     const now = performance.now();
     const isBusy = now - this.#askedAt < LAUNCHER_IDLE_MS;
     this.#askedAt = now;
-    // The child that waits may have died of that signal, and the command would be blamed.
+    // A stop signal may have killed the launcher's waiting child, which would look like a failure
+    // of the next command.
     for (const launcher of this.#ready)
       if (this.#init.signals.heardSince(launcher.startedAt)) launcher.dismiss();
     if (this.#ready.length === 0) {
@@ -50,9 +57,9 @@ export class Launchers {
   }
 
   /**
-   * Gives up those whose children are what ended modules have left.
-   * @param isRunning whether the module of the command with this process id has not ended yet.
-   * @returns their groups, to be killed with all descendants.
+   * Dismisses the launchers that hold leftover processes of finished modules.
+   * @param isRunning Whether the module whose command has this process ID is still running.
+   * @returns The launchers' process groups, which the caller must kill with all descendants.
    */
   giveUpHolding(isRunning: (pid: number) => boolean): number[] {
     const holding = [...this.#all].filter(

@@ -1,32 +1,39 @@
 /**
- * Values that are too long for the environment of a process. The shell gets them all the same: it reads them from files
- * into variables of its own, which have no limit. Programs that it starts find the files by `NAME_FILE`.
+ * Passes environment variables that are too long for `execve`. The shell reads them from files into
+ * shell variables, which have no size limit. Programs that the shell starts find each file through
+ * `NAME_FILE`.
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Shell } from './shell.ts';
 
-/** `NAME=value` with its end: Linux takes at most 128 KiB in one piece. */
+/** Linux limits one `NAME=value` string, including its terminator, to 128 KiB. */
 const VARIABLE_BYTES_MAX = 128 * 1024;
-/** All variables together. Systems take 1 MiB and more, and the arguments of the command count as well. */
+/**
+ * The limit for all variables together. Systems accept at least 1 MiB, but the command's arguments
+ * count toward that too.
+ */
 const ENVIRONMENT_BYTES_MAX = 768 * 1024;
 
 const readers: Readonly<Record<Shell['name'], (name: string, file: string) => string>> = {
-  // `read` fails at the end of a file without a zero byte.
+  // `read` returns a failure when it reaches the end of the file without finding a NUL byte.
   bash: (name, file) => `IFS= read -rd '' ${name} < ${file} || :;`,
-  // What a command prints loses the line feeds at its end, but for the sign behind them.
+  // Command substitution strips trailing newlines, so append an `x` and remove it afterwards.
   sh: (name, file) => `${name}=$(cat ${file}; printf x); ${name}=\${${name}%x};`,
 };
 
 export interface HandedOver {
   readonly env: Readonly<Record<string, string>>;
-  /** For the shell, before the command; '' when all values fit. */
+  /**
+   * Shell code to run before the command, which reads the long values. It is '' if all values fit.
+   */
   readonly read: string;
 }
 
 /**
- * @param env all variables. @param own names of those that may be handed over in another way.
- * @param folder that only this user can read. Throws file-system errors.
+ * Moves oversized values from the environment into files. Throws file-system errors.
+ * @param own The names of the variables that may be moved.
+ * @param folder A directory that only this user can read.
  */
 export function handOver(
   env: Readonly<Record<string, string>>,
@@ -48,7 +55,7 @@ export function handOver(
   return { env: kept, read };
 }
 
-/** The longest first, until the others fit together. */
+/** Returns the variables to move into files, longest first, until the remaining ones fit. */
 function longOnes(
   env: Readonly<Record<string, string>>,
   own: readonly string[],
@@ -56,7 +63,7 @@ function longOnes(
   const bytesOf = (name: string): number => name.length + Buffer.byteLength(env[name]!) + 2;
   let sum = Object.keys(env).reduce((total, name) => total + bytesOf(name), 0);
   const longest = own
-    // No shell has a variable of another name, nor one with a zero byte in it.
+    // A shell variable needs a valid identifier as its name, and cannot hold a NUL byte.
     .filter((name) => /^[A-Za-z_]\w*$/.test(name) && env[name]?.includes('\0') === false)
     .toSorted((a, b) => bytesOf(b) - bytesOf(a));
   const fitting = longest.findIndex((name) => {

@@ -1,7 +1,7 @@
 /**
- * Which shell runs a `run:` module. As GitHub Actions does with `shell: bash`: bash with `-eo pipefail` and without the
- * user's start-up files, so that the first failing command of a line or a pipe ends the module. Where there is no bash:
- * `sh -e`, which has no pipefail.
+ * Chooses the shell for `run:` modules. Like `shell: bash` in GitHub Actions, it is bash with `-eo
+ * pipefail` and without the user's startup files, so the first failing command, even in a pipe,
+ * ends the module. Without bash it is `sh -e`, which has no pipefail.
  */
 import { accessSync, constants, writeFileSync } from 'node:fs';
 import { delimiter, isAbsolute, join } from 'node:path';
@@ -13,24 +13,26 @@ export interface Shell {
 }
 
 /**
- * Reads the command from a file: every user of the machine can read the arguments of all processes, and a command may
- * hold a password. `$0`, `$#`, line numbers and `set -e` are as with `-c COMMAND`, which a script file would change.
+ * Shell code that reads the command from a file, because every local user can read process
+ * arguments and a command may contain a password. `$0`, `$#`, line numbers and `set -e` behave as
+ * with `-c COMMAND`, which they would not in a script file.
  */
 const scripts = {
-  // `read` fails at the end of a file without a zero byte, which is when the arguments are to go.
+  // `read` fails at the end of a file that has no NUL byte, which triggers clearing the arguments.
   bash: `read -rd '' < "$1" || set --; eval "$REPLY"`,
   sh: 'REPLY=$1; set --; . "$REPLY"',
 } as const;
 
-/** Longer ones are read from a file in any case: Linux takes at most 128 KiB in one argument. */
+/** Longer commands are always read from a file, because Linux limits one argument to 128 KiB. */
 const PLAIN_LENGTH_MAX = 4096;
 /**
- * One program with its arguments and no more: quoted text, `$NAME` and whatever means nothing to a shell. There is one way
- * only to match each text (`$\w+\b` takes whole names), or a command with ten variables and a `|` would be tried for minutes.
+ * Matches a single program with simple arguments: quoted text, `$NAME` and characters that are not
+ * special to the shell. Each string can match in only one way (`$\w+\b` takes whole names);
+ * otherwise a command with ten variables and a `|` would backtrack for minutes.
  */
 const PLAIN =
   /^([\w./+-]+)(?: +(?:[\w./:@%+,=-]|\$\w+\b|\$\{\w+\}|"(?:[\w ./:@%+,=-]|\$\w+\b|\$\{\w+\})*")+)*\s*$/;
-/** What a shell does itself, without another process. */
+/** Builtins and keywords, which the shell runs without starting another process. */
 const builtins: ReadonlySet<string> = new Set(
   (
     '. : [ alias bg bind break builtin caller case cd command compgen complete compopt continue coproc declare dirs disown do ' +
@@ -40,7 +42,7 @@ const builtins: ReadonlySet<string> = new Set(
   ).split(' '),
 );
 
-/** @returns undefined when neither bash nor sh is found on PATH. */
+/** Returns bash or, failing that, sh. Returns undefined if neither is found. */
 export function findShell(path: string): Shell | undefined {
   const suffix = process.platform === 'win32' ? '.exe' : '';
   const folders = path.split(delimiter).filter((folder) => folder !== '');
@@ -57,7 +59,10 @@ export function findShell(path: string): Shell | undefined {
   return undefined;
 }
 
-/** For launchers. The system's comes first: what a user has on PATH may be a wrapper that needs an environment. */
+/**
+ * Finds Perl for launchers. The system's copy is preferred, because one on PATH may be a wrapper
+ * that needs the user's environment.
+ */
 export function findPerl(path: string): string | undefined {
   return ['/usr/bin', ...path.split(delimiter).filter((folder) => isAbsolute(folder))]
     .map((folder) => join(folder, 'perl'))
@@ -65,9 +70,9 @@ export function findPerl(path: string): string | undefined {
 }
 
 /**
- * Arguments that make the shell run the command. Throws file-system errors.
- * @param folder that only this user can read.
- * @param first what the shell does before it begins with the command, with a `;` behind.
+ * Returns the arguments that make the shell run the command. Throws file-system errors.
+ * @param folder A directory that only this user can read.
+ * @param first Shell code to run before the command, ending in `;`.
  */
 export function shellArguments(
   shell: Shell,
@@ -75,7 +80,8 @@ export function shellArguments(
   folder: string,
   first = '',
 ): string[] {
-  // The shell turns into the program, whose own arguments say the same: no process more, and its signals are seen.
+  // A simple command shows its arguments in the process list anyway. The shell execs it, which
+  // saves a process and exposes the signal that ends it.
   if (isPlain(command)) return [...shell.arguments, '-c', `${first}${command}`];
   if (command.includes('\0'))
     throw new Error('the command holds a zero byte, which no shell takes');

@@ -1,11 +1,11 @@
-/** The bundles of one supervisor, each a file that its pooled processes import. */
+/** Stores the supervisor's bundles as files that pooled processes import. */
 import { constants, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { copyFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 
 export class BundleFolder {
   readonly #folder: string;
-  /** Large ones that are being copied; settled without an error, whatever becomes of them. */
+  /** The copies in progress, by hash. These promises never reject. */
   readonly #arriving = new Map<string, Promise<void>>();
   #copies = 0;
 
@@ -13,14 +13,17 @@ export class BundleFolder {
     this.#folder = folder;
   }
 
-  /** Throws file-system errors: then the bundle is not here, rather than a part of it. */
+  /** Writes a bundle atomically. Throws file-system errors. */
   write(hash: string, source: string): void {
     const file = this.fileOf(hash);
     writeFileSync(`${file}.tmp`, source);
     renameSync(`${file}.tmp`, file);
   }
 
-  /** The same of a file elsewhere, which is never written to: cloned where the disk can. Rejects with file-system errors. */
+  /**
+   * Copies a bundle atomically from an immutable file, cloning it if the file system can. Rejects
+   * with file-system errors.
+   */
   async copy(hash: string, source: string): Promise<void> {
     const copying = this.#copy(hash, source);
     const settled = copying
@@ -52,7 +55,7 @@ export class BundleFolder {
   drop(hash: string): void {
     const remove = (): void => rmSync(this.fileOf(hash), { force: true });
     const arriving = this.#arriving.get(hash);
-    // Sent again meanwhile: then it stays.
+    // Keep the file if the bundle has been sent again in the meantime.
     if (arriving !== undefined) void arriving.then(() => this.#arriving.has(hash) || remove());
     else remove();
   }

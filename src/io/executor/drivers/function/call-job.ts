@@ -1,14 +1,15 @@
 /**
- * One function of a bundle in the supervisor.
+ * The state machine of one call of a bundled function in the supervisor.
  *
- *     waiting ─▶ running ─▶ taking ─▶ ended       by itself; `taking` only when it has outputs
+ *     waiting ─▶ running ─▶ taking ─▶ ended       returned or threw; `taking` only with hooks
  *        │          │                   ▲
  *        │          ▼                   │
- *        │       stopping ──────────────┤         cancelled, too slow, fenced
+ *        │       stopping ──────────────┤         cancelled, timed out or fenced
  *        └──────────────────────────────┘
  *
- * While it waits, its inputs are put into place, and a pooled process becomes free for it. What it left is taken when it
- * has returned; from then on it cannot be stopped, since its process may already run another function.
+ * While the job is waiting, its `beforeStart` hooks run and it queues for a pooled process. Once
+ * the function has returned, the job can no longer be stopped, because its process may already be
+ * running another function.
  */
 import { performance } from 'node:perf_hooks';
 import { join } from 'node:path';
@@ -32,10 +33,10 @@ import { CHECKPOINT_VARIABLE } from '../../shared/messages.ts';
 import { lackAtEnd } from '../../workdir/supervisor-directory.ts';
 import type { CallHead } from './messages.ts';
 
-/** What a job asks of the pooled process that runs it. */
+/** The operations that a job needs from the pooled process that runs it. */
 export interface JobHost {
   abort(id: number, code: ErrorCode, message: string): void;
-  /** SIGKILL for its whole tree. */
+  /** Sends SIGKILL to the process and all its descendants. */
   kill(): void;
 }
 
@@ -45,7 +46,7 @@ export interface JobQueue {
   forget(job: CallJob): void;
 }
 
-/** `code`: why the function is made to end. */
+/** The states of a call. `code` is the reason it is being stopped. */
 type State =
   | { readonly name: 'waiting' | 'ended' }
   | { readonly name: 'running'; readonly host: JobHost; readonly startedAt: number }
@@ -61,21 +62,27 @@ export class CallJob implements Job {
   readonly id: number;
   readonly exclusive: boolean;
   readonly head: CallHead;
-  /** JSON texts for the host: as they came, but for where its files are. The head may have been without these. */
+  /**
+   * The head for the pooled process, as JSON text. It is passed on as received, unless `place` has
+   * to be added.
+   */
   headText: string;
   context = '{}';
-  /** Undefined for a function without files. */
+  /**
+   * The job's directory and hooks. It is undefined if no hook applies, and then no directory is
+   * created.
+   */
   readonly #files: JobFiles | undefined;
-  /** What the function prints, and native code and child processes of it. */
+  /** The output of the function, including that of native code and child processes. */
   readonly log: OutputLog;
   readonly waitingSince = performance.now();
   readonly #queue: JobQueue;
   readonly #tools: JobTools;
-  /** What `ensure` of the supervisor's folder gave when the call came. */
+  /** The time that `SupervisorFolder.ensure` returned when the job started. */
   #made = 0;
   #memory: Readonly<MemoryUse> | undefined;
   #state: State = { name: 'waiting' };
-  /** Timer of the present state: the next state clears it. */
+  /** The timer of the current state. Every transition clears it. */
   #timer: NodeJS.Timeout | undefined;
 
   constructor(id: number, head: CallHead, headText: string, tools: JobTools, queue: JobQueue) {
@@ -95,7 +102,7 @@ export class CallJob implements Job {
     return this.#state.name === 'ended';
   }
 
-  /** When a process began with the function; undefined when none has. */
+  /** The time at which a pooled process took the job, or undefined if none has. */
   get #startedAt(): number | undefined {
     return 'startedAt' in this.#state ? this.#state.startedAt : undefined;
   }
@@ -127,7 +134,7 @@ export class CallJob implements Job {
     );
   }
 
-  /** waiting → running. */
+  /** Moves from waiting to running, and starts the timeout. */
   startOn(host: JobHost, memory: Readonly<MemoryUse> | undefined): void {
     this.#memory = memory;
     this.#become({ name: 'running', host, startedAt: performance.now() }, 'waiting');
@@ -155,7 +162,7 @@ export class CallJob implements Job {
     }
   }
 
-  /** running → stopping. */
+  /** Moves from running to stopping: aborts the function's signal, or kills its process. */
   #stop(
     { host, startedAt }: Extract<State, { name: 'running' }>,
     mode: CancelMode,
@@ -168,10 +175,10 @@ export class CallJob implements Job {
     this.#after(graceMs, () => host.kill());
   }
 
-  /** The function has returned or thrown. `head` and `values` are JSON texts of code that is not ours. */
+  /** Handles the function returning or throwing. `head` and `values` are untrusted JSON text. */
   returned(head: string, values: string): void {
     if (this.#state.name === 'stopping') return this.#stopped(this.#state.code);
-    // Its process may say more than once that it is over: the first word counts.
+    // The process may report the end more than once. Only the first report counts.
     if (this.#state.name !== 'running') return;
     const excuse = this.#excuse;
     if (excuse !== undefined && !isSuccess(head))
@@ -184,7 +191,10 @@ export class CallJob implements Job {
     );
   }
 
-  /** What a function throws whose child process was killed is its own word for that. */
+  /**
+   * Adds the OOM kill of a child process to the error that the function threw, since the kill is
+   * the likely cause.
+   */
   #withStarved(head: string): string {
     const starved = this.#starved;
     const { code, message } = endOf(head);
@@ -195,7 +205,7 @@ export class CallJob implements Job {
     });
   }
 
-  /** running → ended, or taking → ended when there is anything to take. */
+  /** Runs the hooks after the function has returned or thrown, and then ends the job. */
   #leave(files: JobFiles, head: string, values: string): void {
     const told = withChange(head, { tail: this.log.tail.text() });
     if (!isSuccess(told)) {
@@ -216,13 +226,16 @@ export class CallJob implements Job {
     );
   }
 
-  /** running → taking. */
+  /** Moves from running to taking, in which the `afterExit` hooks run. */
   #take(): void {
     const startedAt = this.#startedAt!;
     this.#become({ name: 'taking', startedAt }, 'running');
   }
 
-  /** The pooled process ended, or could not be started. Of a function that has returned this says nothing. */
+  /**
+   * Fails the job because it could not start or its process is gone. It has no effect once the
+   * function has returned.
+   */
   lost(code: ErrorCode, message: string, exitCode: number | null): void {
     const state = this.#state;
     if (state.name === 'stopping') this.#stopped(state.code);
@@ -230,7 +243,10 @@ export class CallJob implements Job {
       this.#end(JSON.stringify(this.#headOf(code, message, exitCode)), '{}');
   }
 
-  /** The pooled process ended by itself, or was ended from outside. */
+  /**
+   * Handles the death of the pooled process, blaming the node or the OOM killer if either explains
+   * it.
+   */
   died(code: ErrorCode, message: string, exitCode: number | null): void {
     const excuse = this.#excuse;
     const why = excuse ?? this.#starved;
@@ -238,7 +254,10 @@ export class CallJob implements Job {
     else this.lost(why.code, `${why.message}: ${message}`, excuse === undefined ? exitCode : null);
   }
 
-  /** Why a failure now says nothing of the function. One that is effectful has ended all the same: `retry` says whether it is done again. */
+  /**
+   * The node's condition that explains a failure, if any. An effectful module is not requeued for a
+   * lack of resources; its `retry` decides whether it runs again.
+   */
   get #excuse(): { readonly code: ErrorCode; readonly message: string } | undefined {
     const lack = lackAtEnd(this.#tools.root, this.#made);
     if (lack !== '' && !this.head.effectful) return { code: 'NODE_EXHAUSTED', message: lack };
@@ -275,7 +294,7 @@ export class CallJob implements Job {
     this.#files?.end();
   }
 
-  /** The only way from one state to another. */
+  /** Performs a state transition, asserting that the current state is one of `from`. */
   #become(next: State, ...from: readonly State['name'][]): void {
     const { name } = this.#state;
     assert(from.includes(name), `a function that is ${name} cannot be ${next.name}`);
@@ -283,7 +302,7 @@ export class CallJob implements Job {
     this.#state = next;
   }
 
-  /** Calls back if the function is still in the same state by then. */
+  /** Calls back after a delay, unless the state has changed by then. */
   #after(delayMs: number, callback: () => void): void {
     this.#timer = setTimeout(callback, Math.min(delayMs, TIMER_MS_MAX));
   }
@@ -301,7 +320,7 @@ function isSuccess(head: string): boolean {
   return endOf(head).code === '';
 }
 
-/** The text comes from code that is not ours. */
+/** Parses the head of an `end` message, which user code may have forged or corrupted. */
 function endOf(head: string): { readonly code?: unknown; readonly message?: unknown } {
   try {
     return (JSON.parse(head) ?? {}) as object;

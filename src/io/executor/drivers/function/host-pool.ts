@@ -1,9 +1,11 @@
 /**
- * Pooled processes for functions of bundles. A process belongs to one bundle (by hash) for its whole life and executes
- * its functions one at a time, for whichever run asks: runs with the same bundle run the same code. Modules that must
- * not share memory are `run:` modules. As many processes as cores start at once; further ones, up to the maximum, one by
- * one while executions wait longer than short functions would let them. Idle processes end after HOST_IDLE_MS; a bundle
- * that waits takes over the place of an idle one, or of one that has had its turn.
+ * The pool of processes that run bundled functions. A process loads one bundle for its whole life
+ * and runs its functions one at a time, for any run that has the same bundle hash. Modules that
+ * must not share memory should use `run:`.
+ *
+ * Up to one process per core starts immediately. More are added one by one, up to the maximum,
+ * while jobs wait longer than GROW_MS. Idle processes exit after HOST_IDLE_MS. A waiting bundle
+ * replaces a process that is idle or has used up TURN_MS.
  */
 import { availableParallelism } from 'node:os';
 import { performance } from 'node:perf_hooks';
@@ -14,18 +16,27 @@ import { HOST_EXECUTIONS_MAX, HOST_IDLE_MS } from '../../shared/limits.ts';
 import { codeOfError, messageOfError } from '../../shared/node-condition.ts';
 import { PooledHost } from './pooled-host.ts';
 
-/** How long a process goes on with functions of its own bundle while those of another one wait: a change costs the start of a process. */
+/**
+ * How long a process keeps serving its own bundle while another bundle waits. Switching costs a
+ * process start.
+ */
 const TURN_MS = 500;
-/** A function that has waited for so long gets a further process, beyond one for each core: those that run are no short ones. */
+/**
+ * Once a job has waited this long, the running functions are evidently slow, so the pool grows
+ * beyond one process per core.
+ */
 const GROW_MS = 50;
 
 export class HostPool implements JobQueue {
   readonly bundles: BundleFolder;
   readonly #tools: JobTools;
   readonly #hosts = new Set<PooledHost>();
-  /** Jobs without a process, first come first served. The node bounds them by EXECUTIONS_MAX. */
+  /**
+   * The jobs waiting for a process, in arrival order. The node limits their number to
+   * EXECUTIONS_MAX.
+   */
   readonly #waiting = new Set<CallJob>();
-  /** Jobs whose bundle somebody has removed from the disk: the node is asked to send it again. */
+  /** The jobs whose bundle is missing from the disk and has been requested from the node again. */
   #absent: CallJob[] = [];
   #started = 0;
   #stopped = false;
@@ -40,8 +51,9 @@ export class HostPool implements JobQueue {
   }
 
   /**
-   * Executes a function as soon as a process is free.
-   * @param isSentAgain whether its bundle was missing and has been sent again: if it is still missing, there is no room for it.
+   * Runs a job as soon as a process is free.
+   * @param isSentAgain Whether the node has already resent the bundle. If it is still missing, it
+   * could not be written.
    */
   call(job: CallJob, isSentAgain = false): void {
     const host = this.#idleHost(job.head.bundle);
@@ -59,7 +71,9 @@ export class HostPool implements JobQueue {
     }
   }
 
-  /** A missing bundle has come once more, whether it could be written or not: jobs that waited for it go on, or fail. */
+  /**
+   * Retries the jobs that were waiting for a resent bundle. They fail if it could not be written.
+   */
   sentAgain(bundle: string): void {
     if (this.#absent.length === 0) return;
     const waiting = this.#absent.filter((job) => job.head.bundle === bundle);
@@ -67,7 +81,7 @@ export class HostPool implements JobQueue {
     for (const job of waiting) if (!job.ended) this.call(job, true);
   }
 
-  /** Starts no process any more. Those that run are killed by whoever stops the supervisor. */
+  /** Stops starting processes. The supervisor kills the running ones when it exits. */
   stop(): void {
     this.#waiting.clear();
     this.#stopped = true;
@@ -75,7 +89,7 @@ export class HostPool implements JobQueue {
     clearTimeout(this.#growTimer);
   }
 
-  /** A job that ended while it waited, since it was cancelled for example, needs no process any more. */
+  /** Removes a job from the queue, for example because it was cancelled. */
   forget(job: CallJob): void {
     this.#waiting.delete(job);
   }
@@ -86,7 +100,7 @@ export class HostPool implements JobQueue {
     return undefined;
   }
 
-  /** Gives waiting jobs idle processes, or new ones while there is room. */
+  /** Assigns waiting jobs to idle processes, or to new ones up to `countMax`. */
   #serve(countMax = this.#base): void {
     if (this.#stopped) return;
     for (const job of this.#waiting) {
@@ -158,7 +172,10 @@ export class HostPool implements JobQueue {
     this.#idleTimer ??= setTimeout(() => this.#endIdle(), HOST_IDLE_MS);
   }
 
-  /** The job that has waited longest for this process, none if a job of another bundle waits and the process has had its turn. */
+  /**
+   * Returns the oldest job for this process's bundle, or undefined if its turn is over and a job of
+   * another bundle is older.
+   */
   #nextFor(host: PooledHost): CallJob | undefined {
     const turnOver = host.idleSince - host.turnSince > TURN_MS;
     for (const job of this.#waiting) {

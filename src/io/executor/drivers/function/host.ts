@@ -1,6 +1,6 @@
 /**
- * The program of a pooled process (`node host.js BUNDLE`): executes functions of one bundle, one at a time, told by the
- * supervisor on descriptor 3. It ends when the supervisor does.
+ * The entry point of a pooled process (`node host.js BUNDLE`). It runs one bundle's functions, one
+ * at a time, as the supervisor requests on descriptor 3. It exits when the supervisor does.
  */
 import { lstatSync, readdirSync, writeSync } from 'node:fs';
 import { Socket } from 'node:net';
@@ -27,18 +27,21 @@ import { thrownMessage } from '../../shared/thrown.ts';
 import { valuesOfReturn } from '../../shared/values.ts';
 import type { CallHead } from './messages.ts';
 
-/** Output of a function that runs on is handed over so often, so that it outlives a crash. */
+/** The output of a running function is flushed at this interval, so that it survives a crash. */
 const FLUSH_MS = 50;
-/** And when there is so much of it: a loop that prints and never waits must not fill the memory. */
+/**
+ * Output is also flushed at this size, so that a loop that prints without yielding cannot exhaust
+ * memory.
+ */
 const FLUSH_BYTES = 48 * 1024;
-/** Between two tries to write to a supervisor that does not read now. */
+/** The delay before retrying a write while the socket to the supervisor is full. */
 const WRITE_AGAIN_MS = 1;
 
 type Plain = Omit<ModuleContext, 'signal' | 'log' | 'progress'>;
 
 const ownFolder = process.cwd();
 
-/** What a function is handed. The AbortController is made only when it is asked for. */
+/** The context that a function receives. Its AbortController is created on first use. */
 class Context {
   #controller: AbortController | undefined;
   #aborted: SkeinError | undefined;
@@ -55,9 +58,10 @@ class Context {
     return this.#controller.signal;
   }
 
-  /** Whatever is said in between is overtaken by what is said then. */
+  /** Reports progress at most once per PROGRESS_READ_MS. Only the latest value is sent. */
   readonly progress = (fraction: number, message = ''): void => {
-    // Bounded here: a line that is too long would be the end of this process.
+    // Truncate the message here, because the supervisor kills a process that sends an oversized
+    // line.
     progressText = lineText(
       'progress',
       current?.id ?? 0,
@@ -91,10 +95,13 @@ let progressText = '';
 let progressAt = -Infinity;
 let progressTimer: NodeJS.Timeout | undefined;
 let exports: Record<string, unknown> | undefined;
-/** Files are read or written here when a function has returned: after so long it is looked whether they are its own. */
+/**
+ * How long file I/O may continue after a function returns before checking whether it changes the
+ * working directory.
+ */
 let patienceMs = UNAWAITED_FILES_MS;
 
-/** Of the bundle; what it was made of is named as if it lay there. */
+/** The bundle's directory. Stack traces name the source files as if they were in it. */
 const codeFolder = dirname(process.argv[2] ?? '');
 
 const loading = import(pathToFileURL(process.argv[2] ?? '').href).then(
@@ -105,14 +112,17 @@ const loading = import(pathToFileURL(process.argv[2] ?? '').href).then(
   (error: unknown) => thrownMessage(error, codeFolder),
 );
 
-/** Returns when it is written: what a function prints waits for nobody's turn, and a slow disk slows it down. */
+/**
+ * Writes to the supervisor synchronously, so that output does not depend on the event loop and a
+ * slow disk throttles the function.
+ */
 function send(text: string): void {
   const bytes = Buffer.from(text);
   for (let at = 0; at < bytes.length;) {
     try {
       at += writeSync(channelFd, bytes, at);
     } catch (error) {
-      // The supervisor is gone, and with it whoever wants to hear this.
+      // The supervisor is gone, so there is nothing left to report to.
       if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') process.exit(0);
       Atomics.wait(sleeper, 0, 0, WRITE_AGAIN_MS);
     }
@@ -128,7 +138,9 @@ function capture(chunk: string | Uint8Array, encoding?: BufferEncoding): void {
   else flushTimer ??= setTimeout(flushOutput, FLUSH_MS).unref();
 }
 
-/** That of an execution which has ended meanwhile is dropped by the supervisor. */
+/**
+ * Sends the latest progress. The supervisor drops it if that execution has ended in the meantime.
+ */
 function sendProgress(): void {
   progressTimer = undefined;
   progressAt = performance.now();
@@ -139,7 +151,7 @@ function flushOutput(): void {
   send(takeOutput());
 }
 
-/** Lines for what was printed since the last time. */
+/** Empties the output buffer and returns its content as `output` messages. */
 function takeOutput(): string {
   if (flushTimer !== undefined) clearTimeout(flushTimer);
   flushTimer = undefined;
@@ -228,27 +240,32 @@ async function execute(id: number, head: CallHead, plain: Plain): Promise<void> 
   }
 }
 
-/** A stream or a promise that nobody waited for writes on after the function has returned, and what it writes may be an output. */
+/** Waits for file I/O that the function did not await, since it may still be writing an output. */
 async function filesAreWritten(workDir: string): Promise<void> {
   const isBusy = (): boolean =>
     process.getActiveResourcesInfo().some((resource) => resource.startsWith('FSReq'));
   await turn();
   if (!isBusy()) return;
   let [lookedAt, changedAt] = [performance.now(), Date.now()];
-  // Between two pieces nothing may be under way for a moment: the next one is being compressed. Turns are counted, since time passes on a busy machine in which nothing here gets its turn.
+  // No I/O may be pending for a moment while the next chunk is compressed. Count loop turns rather
+  // than time, because on a busy node time passes without this process running.
   for (let quiet = 0; quiet < LINGER_MS; quiet++) {
     await pause(1);
     if (!isBusy()) continue;
     quiet = 0;
     if (performance.now() - lookedAt < patienceMs) continue;
-    // Something here looks at other files again and again, perhaps left by another function, and never comes to an end.
+    // If nothing in the working directory has changed, the I/O is unrelated, perhaps a poller left
+    // by another function, and may never end.
     const newest = lastChangeIn(workDir);
     if (newest <= changedAt) return void (patienceMs = LINGER_MS);
     [lookedAt, changedAt] = [performance.now(), newest];
   }
 }
 
-/** Wall ms; 0 where it cannot be looked at, which is said when its outputs are taken. */
+/**
+ * Returns the latest modification time in a directory, or 0 if it cannot be read. Collecting the
+ * outputs reports that error.
+ */
 function lastChangeIn(folder: string): number {
   try {
     const files = readdirSync(folder, { recursive: true, encoding: 'utf8' });
@@ -262,7 +279,10 @@ function lastChangeIn(folder: string): number {
   }
 }
 
-/** What the function starts itself sees the module's environment too. One execution at a time makes this safe. */
+/**
+ * Sets the module's environment variables, so that child processes inherit them, and returns a
+ * function that restores the old values. This is safe because only one execution runs at a time.
+ */
 function applyEnv(env: Readonly<Record<string, string>>): () => void {
   const names = Object.keys(env);
   if (names.length === 0) return () => {};
@@ -285,7 +305,7 @@ function onLine(line: Line): void {
   }
 }
 
-/** After an error that nothing caught this process is not used again. */
+/** Reports an uncaught error. The supervisor then kills this process instead of reusing it. */
 function onFatal(error: unknown): void {
   end('MODULE_THREW', `not caught: ${thrownMessage(error, codeFolder)}`, '{}', 'fatal');
 }
@@ -301,7 +321,8 @@ for (const stream of [process.stdout, process.stderr]) {
 process.on('uncaughtException', onFatal);
 process.on('unhandledRejection', onFatal);
 process.on('exit', flushOutput);
-// Whoever stops the node may send these to all of its processes: functions have the time that the node gives them.
+// A service manager may signal all of the node's processes. Ignore that, so that functions get the
+// node's grace period.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => {});
 const reader = new LineReader(LINE_LENGTH_MAX, onLine, () => process.exit(1));
 channel.setEncoding('utf8');

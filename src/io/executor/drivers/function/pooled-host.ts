@@ -1,4 +1,7 @@
-/** One pooled process in the supervisor: starts it, hands it one execution at a time, kills it with all it started. */
+/**
+ * The supervisor's handle on one pooled process. It starts the process, gives it one job at a time,
+ * and kills it with all its descendants.
+ */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { mkdirSync, rmSync } from 'node:fs';
@@ -20,15 +23,18 @@ import { progressOf } from '../../workdir/progress-file.ts';
 import type { TreeQuery } from '../../process/process-table.ts';
 
 export interface HostEvents {
-  /** The process has finished an execution and can take the next one. */
+  /** Is called when the process has finished a job and can take the next. */
   free(host: PooledHost): void;
-  /** The process has ended, and takes no execution any more. */
+  /** Is called when the process has exited. */
   gone(host: PooledHost): void;
 }
 
 export class PooledHost implements JobHost {
   readonly bundle: string;
-  /** `h` and a number. The folder of the process is called so, and the mark in its environment, by which it is found. */
+  /**
+   * `h` followed by a number. It names the process's directory and ends the mark in its
+   * environment.
+   */
   readonly name: string;
   readonly #tools: JobTools;
   readonly #events: HostEvents;
@@ -36,11 +42,11 @@ export class PooledHost implements JobHost {
   #writer: LineWriter | undefined;
   #channel: Socket | undefined;
   #pipe: OutputPipe | undefined;
-  /** How often the supervisor had made its folder when this process was started in it (`homeless`). */
+  /** The creation time of the supervisor's directory when this process started. See `homeless`. */
   readonly #made: number;
   #pid: number | undefined;
   #tree: TreeQuery;
-  /** What the job takes. */
+  /** The memory measurements of the current job. */
   #memory: MemoryUse | undefined;
   #job: CallJob | undefined;
   #dying = false;
@@ -49,7 +55,10 @@ export class PooledHost implements JobHost {
   #whyKilled = '';
   executions = 0;
   idleSince = 0;
-  /** When its first execution had ended, from where its turn counts while other bundles wait; 0 before. */
+  /**
+   * The time at which the first job ended, or 0 before that. The process's turn is measured from
+   * here while other bundles wait.
+   */
   turnSince = 0;
 
   constructor(name: string, bundle: string, tools: JobTools, events: HostEvents) {
@@ -70,7 +79,10 @@ export class PooledHost implements JobHost {
     return !this.#dying && !this.#exited;
   }
 
-  /** Whether somebody has removed the folder in which the process was started: it could write nothing, so it gets no further job. */
+  /**
+   * Whether the process's directory was deleted from outside. It could not write files then, so it
+   * gets no more jobs.
+   */
   get homeless(): boolean {
     return this.#made !== this.#tools.root.made;
   }
@@ -79,7 +91,7 @@ export class PooledHost implements JobHost {
     return this.#job !== undefined;
   }
 
-  /** Starts the process, which loads the bundle at this path. @throws what the system says when it cannot start one */
+  /** Starts the process, which loads `bundleFile`. Throws if the system cannot create it. */
   start(bundleFile: string): void {
     mkdirSync(this.#folder, { recursive: true, mode: 0o700 });
     this.#pipe = new OutputPipe(
@@ -105,7 +117,8 @@ export class PooledHost implements JobHost {
     child.once('exit', (code, signal) => this.#onExit(code, signal));
     this.#pid = child.pid;
     if (child.pid !== undefined) this.#tree = treeOf(child.pid, this.#mark);
-    // When the node has no descriptor left, there is neither process nor channel, and `error` is emitted in a moment.
+    // Without a free descriptor there is neither a process nor a channel, and `error` is emitted
+    // shortly.
     const channel = (child.stdio as readonly unknown[] | undefined)?.[3];
     if (!(channel instanceof Socket)) return;
     this.#channel = channel;
@@ -140,7 +153,8 @@ export class PooledHost implements JobHost {
     this.#dying = true;
     this.#killed = this.#tools.killer.kill(this.#tree);
     void this.#killed.then(() => {
-      // A process that died emits `exit`. One that survives SIGKILL, stuck in the kernel, is given up, or its job would never end.
+      // A killed process normally emits `exit`. Give up on one that is stuck in the kernel, or its
+      // job would never end.
       setTimeout(
         () => this.#onGone('MODULE_SPAWN', 'its process does not end even on SIGKILL', null),
         KILL_WAIT_MS,
@@ -152,7 +166,8 @@ export class PooledHost implements JobHost {
     const job = this.#job;
     if (job === undefined || line.id !== job.id || this.#dying) return;
     if (line.kind === 'end') {
-      // What the function printed before it returned may still lie in the pipe, which is read before `setImmediate` calls back.
+      // The function's last output may still be in the pipe, which is read before `setImmediate`
+      // fires.
       setImmediate(() => this.#onReturned(job, line));
     } else if (line.kind === 'output') {
       this.#output(outputOf(line.body));
@@ -164,7 +179,10 @@ export class PooledHost implements JobHost {
     }
   }
 
-  /** Keeps what the function prints. While the disk is behind, nothing is read: the pipe fills up, and the function has to wait. */
+  /**
+   * Appends to the job's log. While the disk is behind, reading pauses, so the pipe fills up and
+   * the function blocks.
+   */
   #output(bytes: Uint8Array): void {
     const log = this.#job?.log;
     if (log === undefined || log.append(bytes)) return;
@@ -198,7 +216,8 @@ export class PooledHost implements JobHost {
     this.#endMemory(signal === 'SIGKILL' && this.#killed === undefined);
     this.#killed ??= this.#tools.killer.kill(this.#tree);
     this.#dying = true;
-    // The job ends only when the processes that the function had started are gone: it may be executed again then.
+    // End the job only after the function's child processes are gone, because the module may then
+    // run again.
     void this.#killed.then(() => this.#afterExit(code, signal));
   }
 
@@ -218,7 +237,8 @@ export class PooledHost implements JobHost {
     if (this.#exited) return;
     this.#exited = true;
     const job = this.#job;
-    // What the process wrote last may still lie in the pipe, which is read before `setImmediate` calls back.
+    // The process's last output may still be in the pipe, which is read before `setImmediate`
+    // fires.
     setImmediate(() => {
       job?.died(code, message, exitCode);
       this.#pipe?.close();
@@ -229,7 +249,7 @@ export class PooledHost implements JobHost {
   }
 }
 
-/** Reads how far a function is. The line may come from the code of users, so anything may be in it. */
+/** Parses a `progress` message. User code may have written it, so it can contain anything. */
 function progressOfLine(json: string): Progress {
   try {
     const { fraction, message } = JSON.parse(json) as { fraction?: unknown; message?: unknown };
@@ -239,7 +259,7 @@ function progressOfLine(json: string): Progress {
   }
 }
 
-/** Reads what a function printed. The line may come from the code of users, so anything may be in it. */
+/** Decodes an `output` message. User code may have written it, so it can contain anything. */
 function outputOf(json: string): Uint8Array {
   try {
     const text: unknown = JSON.parse(json);

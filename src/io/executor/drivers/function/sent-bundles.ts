@@ -1,4 +1,7 @@
-/** Which bundles the supervisor has: each is sent once, and those that no module asked for lately are dropped when there are too many. */
+/**
+ * Tracks which bundles the supervisor has. Each is sent once, and the least recently used are
+ * evicted when there are too many.
+ */
 import type { FilesRef } from '../../../../core/cell/spec/types.ts';
 import { BUNDLES_BYTES_MAX, BUNDLES_MAX } from '../../shared/limits.ts';
 import type { RunnerTools } from '../driver.ts';
@@ -7,13 +10,16 @@ import type { BundleHead } from './messages.ts';
 export interface SentBundlesInit {
   readonly send: (head: BundleHead, body?: string) => void;
   readonly pathOf: RunnerTools['pathOf'];
-  /** Bundles of modules that have not ended: their processes may still have to be started. */
+  /**
+   * Returns the bundles of unfinished executions. They are never evicted, because a process may
+   * still have to load them.
+   */
   readonly inUse: () => ReadonlySet<string>;
 }
 
 export class SentBundles {
   readonly #init: SentBundlesInit;
-  /** Bytes of each by name, least recently asked for first. */
+  /** The size of each bundle by name, least recently used first. */
   readonly #bytes = new Map<string, number>();
   #total = 0;
 
@@ -21,7 +27,11 @@ export class SentBundles {
     this.#init = init;
   }
 
-  /** @param bundle what the run carries under this name. @param sourceName for messages. */
+  /**
+   * Sends a bundle unless the supervisor has it.
+   * @param bundle The source text or blob that the run has under this name.
+   * @param sourceName The user's file name, for error messages.
+   */
   ensure(name: string, bundle: string | FilesRef | undefined, sourceName: string): void {
     const before = this.#bytes.get(name);
     if (before !== undefined) {
@@ -39,13 +49,13 @@ export class SentBundles {
     this.#total += bytes;
   }
 
-  /** It is not there, or may not be: it is sent again when it is asked for. */
+  /** Marks a bundle as possibly missing, so that the next `ensure` sends it again. */
   forget(name: string): void {
     this.#total -= this.#bytes.get(name) ?? 0;
     this.#bytes.delete(name);
   }
 
-  /** A new supervisor has none. */
+  /** Forgets all bundles, because a new supervisor has none. */
   clear(): void {
     this.#bytes.clear();
     this.#total = 0;

@@ -1,6 +1,7 @@
 /**
- * Functions of the embedding program, in this process. They cannot be killed: a cancel or a timeout aborts their signal
- * and reports at once; what they return later is dropped. Between functions the event loop gets its turn.
+ * The driver of functions that the embedding program registered. They run in the node's process and
+ * cannot be killed: a cancellation or timeout aborts their signal and is reported at once, and a
+ * later result is dropped.
  */
 import { format } from 'node:util';
 import { SkeinError } from '../../../../errors.ts';
@@ -18,9 +19,15 @@ import { valuesOfReturn } from '../../shared/values.ts';
 import type { Values, ValuesResult } from '../../shared/values.ts';
 import type { ActionOf, Driver, Handle, Runner, RunnerTools, Task } from '../driver.ts';
 
-/** Starting functions pauses after so long, so that messages and timers are not held up. */
+/**
+ * After running functions for this long, the runner yields to the event loop so that messages and
+ * timers are not delayed.
+ */
 const TURN_MS = 4;
-/** A function that holds the event loop for longer is told of by name: others hear nothing of its node meanwhile. */
+/**
+ * A function that blocks the event loop for longer is logged by name, because the node cannot
+ * answer its peers meanwhile.
+ */
 const HELD_MS_MAX = 500;
 
 type Action = ActionOf<'registered'>;
@@ -34,7 +41,7 @@ type Done = Task['end'];
 const nothing: Values = {};
 const noValues: ValuesResult = { ok: true, values: nothing };
 
-/** One execution, and at the same time the context that the function is handed. */
+/** One execution. The same object is passed to the function as its context. */
 class RegisteredCall implements ModuleContext {
   readonly params: Readonly<Record<string, Json>>;
   readonly env: Readonly<Record<string, string>>;
@@ -46,7 +53,7 @@ class RegisteredCall implements ModuleContext {
   readonly runId: string;
   readonly runName: string;
   readonly module: string;
-  /** Of the function. */
+  /** The name under which the function was registered. */
   readonly functionName: string;
   readonly idempotencyKey: string;
   readonly item: Json | undefined;
@@ -58,7 +65,7 @@ class RegisteredCall implements ModuleContext {
   #controller: AbortController | undefined;
   #reason: SkeinError | undefined;
   #tail: Tail | undefined;
-  /** How far it is. */
+  /** The progress that the function last reported. */
   said: Progress | undefined;
 
   constructor(task: Task<Action>, target: ModuleFunction, done: Done) {
@@ -84,7 +91,7 @@ class RegisteredCall implements ModuleContext {
     return this.#needs;
   }
 
-  /** Made only for functions that ask for it. */
+  /** The abort signal, which is created on first use. */
   get signal(): AbortSignal {
     this.#controller ??= new AbortController();
     if (this.#reason !== undefined) this.#controller.abort(this.#reason);
@@ -103,12 +110,15 @@ class RegisteredCall implements ModuleContext {
     };
   }
 
-  /** What is in memory of what it printed. */
+  /** Returns the part of the function's log, from `offset` on, that is still in memory. */
   printed(offset: number): LogPiece | undefined {
     return this.#tail?.since(offset);
   }
 
-  /** What the function throws is its result; only what the caller's `done` throws comes out of here. */
+  /**
+   * Calls the function. An error that it throws becomes its result; only errors from `done`
+   * propagate.
+   */
   run(): void {
     if (this.#done === undefined) return;
     let returned: unknown;
@@ -150,7 +160,7 @@ class RegisteredCall implements ModuleContext {
   }
 }
 
-/** Starts calls in order, a few milliseconds of them per turn of the event loop. */
+/** Starts calls in order, for at most TURN_MS per turn of the event loop. */
 class RegisteredRunner implements Runner<Action> {
   readonly #functions: ReadonlyMap<string, ModuleFunction>;
   readonly #clock: Clock;
@@ -231,7 +241,7 @@ class RegisteredRunner implements Runner<Action> {
   }
 }
 
-/** Reading what was returned runs the user's getters, which may throw. */
+/** Converts a return value into output values. That runs the user's getters, which may throw. */
 function keptValues(value: unknown): ValuesResult {
   try {
     return valuesOfReturn(value);

@@ -1,4 +1,7 @@
-/** Timeouts for very many short executions: one timer in all, exact to TICK_MS, adding and removing in constant time. */
+/**
+ * A timer wheel for the timeouts of very many short executions. It uses one timer, is accurate to
+ * TICK_MS, and adds and removes in constant time.
+ */
 import type { Clock, Timer } from '../../../../ports/clock.ts';
 
 const TICK_MS = 50;
@@ -6,7 +9,7 @@ const TICK_MS = 50;
 export class TimeoutWheel<Item> {
   readonly #clock: Clock;
   readonly #onTimeout: (item: Item) => void;
-  /** Tick at which they are due → items. */
+  /** The items by the tick at which they time out. */
   readonly #due = new Map<number, Set<Item>>();
   readonly #tickOf = new Map<Item, number>();
   #lastTick = 0;
@@ -54,7 +57,8 @@ export class TimeoutWheel<Item> {
     this.#timer = undefined;
     const tick = Math.floor(this.#clock.now() / TICK_MS);
     const late = tick - this.#lastTick;
-    // After a long pause it is cheaper to look at what is there than at every tick that passed.
+    // After a long pause, scanning the occupied ticks is cheaper than visiting every tick that has
+    // passed.
     const ticks =
       late > this.#due.size
         ? [...this.#due.keys()].filter((at) => at <= tick)
