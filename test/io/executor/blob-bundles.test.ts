@@ -97,11 +97,11 @@ test('what the run does not carry, and a node without blobs', async (t) => {
       { bundle: () => blob },
     ),
   );
-  assert.match(without.error?.message ?? '', /keeps no files/);
+  assert.match(without.error?.message ?? '', /has no blob store/);
   const unknown = await run(
     execution({ type: 'bundle', bundle: 'f00', export: 'f', sourceName: './steps.ts' }),
   );
-  assert.equal(unknown.error?.message, 'the run carries no bundle f00 for ./steps.ts');
+  assert.equal(unknown.error?.message, 'the run does not contain bundle f00 for ./steps.ts');
 });
 
 test('a half copied bundle is never left', async (t) => {

@@ -109,7 +109,7 @@ test('where nothing is there the module succeeds, and it is said why nothing is 
   const { outcome, archive, problem } = await run('true');
   assert.equal(outcome.ok, true);
   assert.equal(archive, undefined);
-  assert.equal(problem, 'nothing is there by the name of deps');
+  assert.equal(problem, 'no file matches deps');
 });
 
 test('half of a cache is worse than none: then only the files beside the pipeline are there', async (t) => {
@@ -133,7 +133,7 @@ test('half of a cache is worse than none: then only the files beside the pipelin
     },
   );
   assert.equal(outcome.tail, 'false\nown\nmine\n');
-  assert.match(problem, /^it could not be unpacked: /);
+  assert.match(problem, /^the archive could not be unpacked: /);
 });
 
 test('one that cannot be unpacked is replaced, and one that can is not', async (t) => {
@@ -142,7 +142,7 @@ test('one that cannot be unpacked is replaced, and one that can is not', async (
   const [broken] = await shelf.takeFiles([join(folder, 'broken')]);
   const script = 'mkdir -p deps; echo x >> deps/a; cat deps/a';
   const anew = await run(script, { archive: broken!.cid, hit: true });
-  assert.match(anew.problem, /^it could not be unpacked: /);
+  assert.match(anew.problem, /^the archive could not be unpacked: /);
   assert.ok(anew.archive !== undefined);
   const next = await run(script, { archive: anew.archive, hit: true });
   assert.deepEqual([next.outcome.tail, next.archive], ['x\nx\n', undefined]);

@@ -40,7 +40,9 @@ function starved(
   const host: JobHost = { abort: () => {}, kill: () => {} };
   new CallJob(1, call, JSON.stringify(call), tools as JobTools, {
     call(job) {
-      job.startOn(host, Object.assign(new MemoryUse(1, true), { starved: true }));
+      const memory = new MemoryUse(1, true);
+      memory.starved = true;
+      job.startOn(host, memory);
       end(job);
     },
     forget: () => {},
@@ -62,7 +64,7 @@ test('a function that throws since a process of it was killed has thrown, unless
   ] as const) {
     const end = await starved(t, { tellsMemory }, (job) => job.returned(thrown, '{}'));
     assert.equal(end.code, code);
-    assert.match(end.message, /^Error: ffmpeg failed \(the system had no memory left/);
+    assert.match(end.message, /^Error: ffmpeg failed \(the system ran out of memory/);
   }
 });
 

@@ -174,7 +174,7 @@ test('a checkpoint that cannot be copied is told, once for each reason; the modu
   const told = one.notes
     .filter(({ event }) => event === 'checkpoint-not-kept')
     .map(({ message }) => message);
-  assert.match(told[0] ?? 'nothing', /^a checkpoint of \w+ could not be kept: EEXIST/);
+  assert.match(told[0] ?? 'nothing', /^could not store a checkpoint of \w+: EEXIST/);
   assert.equal(new Set(told).size, told.length);
 });
 

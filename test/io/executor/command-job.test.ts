@@ -85,9 +85,9 @@ function lab(
 test('a command is started once, and never after its end', async (t) => {
   const { job, ended } = lab(t, 'exit 3');
   job.start('{}');
-  assert.throws(() => job.start('{}'), /a command that is running cannot be preparing/);
+  assert.throws(() => job.start('{}'), /transition from running to preparing/);
   assert.equal((await ended).exitCode, 3);
-  assert.throws(() => job.start('{}'), /a command that is ended cannot be preparing/);
+  assert.throws(() => job.start('{}'), /transition from ended to preparing/);
 });
 
 test('a command that is cancelled before its start has no process', async (t) => {
@@ -166,5 +166,8 @@ test('a command says when the system killed a process of it for want of memory, 
   assert.deepEqual([killed.code, killed.exitCode], ['MODULE_MEMORY', 137]);
   assert.deepEqual([late.code, late.exitCode], ['MODULE_MEMORY', 2]);
   assert.deepEqual([other.code, other.exitCode], ['MODULE_EXIT', 137]);
-  assert.match(make.message, /^exit code 2: .* killed a process of it, when it used 2\d\d/);
+  assert.match(
+    make.message,
+    /^exit code 2: .* killed one of the module's processes \(peak usage: 2\d\d/,
+  );
 });

@@ -41,27 +41,27 @@ test('a command gets its environment and gives values, tail and exit code', asyn
 const scriptNotExecuted: readonly (readonly [string, RegExp])[] = [
   [
     'echo echo > x.sh; ./x.sh',
-    /^exit code 126: \.\/x\.sh is not executable: `chmod \+x` makes it so$/,
+    /^exit code 126: \.\/x\.sh is not executable: run `chmod \+x` on it$/,
   ],
   [
     "printf '#!/bin/sh\\r\\n' > 'a b.sh'; chmod +x *; './a b.sh'",
-    /^exit code 12[67]: \.\/a b\.sh has the line ends of Windows: save it with those of Unix/,
+    /^exit code 12[67]: \.\/a b\.sh has Windows line endings \(CRLF\): save it with Unix line endings/,
   ],
   [
     "printf '#!/usr/bin/env sh\\r\\n' > x.sh; chmod +x x.sh; ./x.sh",
-    /^exit code 127: a script has the line ends of Windows/,
+    /^exit code 127: a script has Windows line endings/,
   ],
   [
     "printf '\\357\\273\\277#!/usr/bin/env python3\\nprint(1)\\n' > x.py; chmod +x x.py; ./x.py",
-    /^exit code \d+: a script begins with an invisible mark \(U\+FEFF\) before its `#!`: save it as UTF-8 without BOM$/,
+    /^exit code \d+: a script has a byte order mark \(U\+FEFF\) before its `#!`: save it as UTF-8 without BOM$/,
   ],
   [
     "printf '#!/opt/none/python9 -u\\n' > x.py; chmod +x x.py; ./x.py",
-    /^exit code 12[67]: \.\/x\.py is to be read by \/opt\/none\/python9, which this node does not have$/,
+    /^exit code 12[67]: \.\/x\.py needs the interpreter \/opt\/none\/python9, which is not installed on this node$/,
   ],
   [
     asScriptFile('#!/opt/none/python9\nimport sys'),
-    /^exit code 12[67]: the command is to be read by \/opt\/none\/python9, which/,
+    /^exit code 12[67]: the command needs the interpreter \/opt\/none\/python9, which/,
   ],
   ['./gone.sh', /^exit code 127: command not found$/],
 ];
@@ -121,7 +121,7 @@ test('how a command failed is said in words', async (t) => {
     ],
     ['rm $SKEIN_OUTPUT; ln -s /dev/zero $SKEIN_OUTPUT', 'MODULE_OUTPUT', /cannot be read/, 0],
     ['head -c 9000000 /dev/zero > $SKEIN_OUTPUT', 'MODULE_OUTPUT', /holds 9000000 bytes/, 0],
-    ['echo "x<<E" >> $SKEIN_OUTPUT', 'MODULE_OUTPUT', /not ended by a line "E"/, 0],
+    ['echo "x<<E" >> $SKEIN_OUTPUT', 'MODULE_OUTPUT', /not closed by a line "E"/, 0],
   ];
   for (const [script, code, message, exitCode] of failures) {
     const outcome = await run(command(script));

@@ -285,15 +285,25 @@ const wrong: readonly (readonly [what: string, script: string, pattern: string, 
     'a link to a folder',
     'mkdir a; printf x > a/b; ln -s a out',
     'ou*',
-    /output "o": "out" is a link to a folder that is no other part of the output: leave a folder/,
+    /output "o": "out" is a symlink to a directory that is outside the output or contains the link: replace it/,
   ],
-  ['the whole work folder gone', 'rm -r "$PWD"', 'out', /the module removed its work folder/],
-  ['a link out of the folder', 'ln -s /etc/passwd out', 'out', /leads out of the work folder/],
-  ['a link to nothing', 'ln -s nowhere out', 'out', /a link to nothing/],
-  ['a folder that is a link', 'ln -s / out', 'out/etc/passwd', /leads out of the work folder/],
-  ['a pipe', 'mkfifo out', 'out', /neither a file nor a link/],
-  ['a path out of the folder', 'true', '../output', /cannot be the path of an output/],
-  ['an absolute path', 'true', '/etc/passwd', /cannot be the path of an output/],
+  ['the whole work folder gone', 'rm -r "$PWD"', 'out', /the module deleted its working directory/],
+  [
+    'a link out of the folder',
+    'ln -s /etc/passwd out',
+    'out',
+    /points outside the working directory/,
+  ],
+  ['a link to nothing', 'ln -s nowhere out', 'out', /a broken symlink/],
+  [
+    'a folder that is a link',
+    'ln -s / out',
+    'out/etc/passwd',
+    /points outside the working directory/,
+  ],
+  ['a pipe', 'mkfifo out', 'out', /neither a regular file nor a symlink/],
+  ['a path out of the folder', 'true', '../output', /is not a valid output path/],
+  ['an absolute path', 'true', '/etc/passwd', /is not a valid output path/],
   [
     'a name that is not UTF-8',
     `printf x > "$(printf 'a\\377')"`,
@@ -413,7 +423,10 @@ test('an input that is gone from the disk is missing, which is not held against 
     [{ variable: 'IN', single: true, files: [gone] }],
   );
   assert.equal(outcome.error?.code, 'INPUT_MISSING');
-  assert.match(outcome.error?.message ?? '', /was removed from this disk before the module began/);
+  assert.match(
+    outcome.error?.message ?? '',
+    /was deleted from this node before the module started/,
+  );
 });
 
 test('an input that somebody wrote to after it was fetched is not given to the module', async (t) => {
@@ -429,7 +442,7 @@ test('an input that somebody wrote to after it was fetched is not given to the m
       [{ variable: 'IN', single: true, files: [input] }],
     );
     assert.equal(outcome.error?.code, 'INPUT_MISSING');
-    assert.match(outcome.error?.message ?? '', /somebody wrote to/);
+    assert.match(outcome.error?.message ?? '', /was modified before the module started/);
   }
 });
 

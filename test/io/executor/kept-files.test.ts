@@ -141,7 +141,7 @@ for (const [what, leave, pattern, use, says] of cases)
 test('a program that is executed as somebody else is refused by its name', async (t) => {
   const { error } = await chain(t).leave('mkdir s; touch s/su; chmod 4755 s/su', 's');
   assert.equal(error?.code, 'MODULE_OUTPUT');
-  assert.match(error.message, /^output "o": "s\/su" is executed as another user or group/);
+  assert.match(error.message, /^output "o": "s\/su" has the setuid or setgid bit/);
 });
 
 test('what fails leaves what there is of its outputs where that is asked for', async (t) => {

@@ -44,10 +44,10 @@ test('here-documents keep their lines, also ones that look like entries', () => 
 
 test('every problem names its line', () => {
   assert.match(problem('a=1\nnonsense\n'), /line 2: "nonsense" is neither/);
-  assert.match(problem('r<<END\nno end'), /line 1: "r<<END" is not ended by a line "END"/);
-  assert.match(problem('r<<\nx\n'), /line 1: "r<<" lacks the word/);
-  assert.match(problem('=x'), /line 1: "" is no name/);
-  assert.match(problem('9a=x'), /is no name/);
+  assert.match(problem('r<<END\nno end'), /line 1: "r<<END" is not closed by a line "END"/);
+  assert.match(problem('r<<\nx\n'), /line 1: "r<<" has no delimiter/);
+  assert.match(problem('=x'), /line 1: "" is not a valid value name/);
+  assert.match(problem('9a=x'), /is not a valid value name/);
   assert.match(problem('__proto__=x'), /__proto__/);
   assert.match(parseOutputBytes(Buffer.from([0x61, 0x3d, 0xff, 0xfe])), /not UTF-8/);
 });
@@ -131,10 +131,10 @@ test('only a plain file of bounded size is read', (t) => {
   writeFileSync(path('huge'), 'a=1\n'.repeat(100_000));
   assert.match(messageOf(path('huge')), /holds 400000 bytes/);
   mkdirSync(path('folder'));
-  assert.match(messageOf(path('folder')), /plain file/);
+  assert.match(messageOf(path('folder')), /regular file/);
   symlinkSync('/dev/zero', path('link'));
   assert.match(messageOf(path('link')), /cannot be read/);
-  if (mkfifoSync(path('fifo'))) assert.match(messageOf(path('fifo')), /plain file/);
+  if (mkfifoSync(path('fifo'))) assert.match(messageOf(path('fifo')), /regular file/);
 });
 
 function messageOf(path: string): string {

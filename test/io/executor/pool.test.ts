@@ -82,10 +82,10 @@ test('return values and failures of every kind', async (t) => {
     ],
     ['throwsText', 'MODULE_THREW', /^threw 'just text'/],
     ['big', 'MODULE_OUTPUT', /value "big" takes 5002 bytes/],
-    ['exits', 'MODULE_EXIT', /ended its process with exit code 5/],
-    ['late', 'MODULE_THREW', /^not caught: Error: nobody catches/],
-    ['rejects', 'MODULE_THREW', /^not caught: Error: nobody awaits/],
-    ['dies', 'MODULE_SIGNAL', /its process was ended by SIGSEGV/],
+    ['exits', 'MODULE_EXIT', /process exited with exit code 5/],
+    ['late', 'MODULE_THREW', /^uncaught error: Error: nobody catches/],
+    ['rejects', 'MODULE_THREW', /^uncaught error: Error: nobody awaits/],
+    ['dies', 'MODULE_SIGNAL', /process was killed by SIGSEGV/],
     ['absent', 'MODULE_SPAWN', /steps\.ts exports no function "absent"; it exports .*echo/],
     ['number', 'MODULE_SPAWN', /exports no function "number"/],
   ];
@@ -106,7 +106,7 @@ test('a bundle that cannot be loaded says why', async (t) => {
   const missing = await run(bundled('export const f = 1;', 'f', { bundle: () => undefined }));
   assert.match(
     missing.error?.message ?? '',
-    /the run carries no bundle [0-9a-f]{12} for \.\/steps\.ts/,
+    /the run does not contain bundle [0-9a-f]{12} for \.\/steps\.ts/,
   );
 });
 

@@ -76,14 +76,14 @@ test('failures', async (t) => {
   assert.equal((await run(registered('big'))).error?.code, 'MODULE_OUTPUT');
   assert.match(
     (await run(registered('hostile'))).error?.message ?? '',
-    /cannot be kept: Error: getter/,
+    /invalid return value: Error: getter/,
   );
   assert.equal((await run(registered('hostileLater'))).error?.code, 'MODULE_OUTPUT');
   const unknown = await run(registered('absent'));
   assert.equal(unknown.error?.code, 'MODULE_SPAWN');
   assert.match(
     unknown.error?.message ?? '',
-    /no registered function "absent"; registered are big, fails, hostile, hostileLater, rejects/,
+    /no registered function "absent"; registered functions: big, fails, hostile, hostileLater, rejects/,
   );
 });
 
@@ -119,6 +119,6 @@ test('a function that holds the event loop is told of by name, with what to do i
   const [note] = notes.filter(({ event }) => event === 'function-held-node');
   assert.match(
     note?.message ?? '',
-    /"compute" \(module build\) held this node for 0\.\d s.*uses: \.\/file\.ts#compute/,
+    /"compute" \(module build\) blocked this node's event loop for 0\.\d s.*uses: \.\/file\.ts#compute/,
   );
 });

@@ -98,7 +98,7 @@ test('what the program would not show itself is in no argument', { skip }, () =>
 test('a command of any length is executed, one with a zero byte is refused', { skip }, () => {
   const long = `${'x=1\n'.repeat(50_000)}echo "$0 $LINENO"`;
   assert.equal(outcome(bash, shellArguments(bash, long, folder)).stdout, `${bash.path} 50001\n`);
-  assert.throws(() => shellArguments(bash, 'a\0b', folder), /zero byte/);
+  assert.throws(() => shellArguments(bash, 'a\0b', folder), /NUL byte/);
 });
 
 test(

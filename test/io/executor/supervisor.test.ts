@@ -80,7 +80,7 @@ test(
     process.kill(executor.supervisorPid ?? 0, 'SIGKILL');
     const outcome = await running;
     assert.equal(outcome.error?.code, 'SUPERVISOR_LOST');
-    assert.match(outcome.error?.message ?? '', /the supervisor ended \(SIGKILL\)/);
+    assert.match(outcome.error?.message ?? '', /the supervisor exited unexpectedly \(SIGKILL\)/);
     assert.equal((await inPool).error?.code, 'SUPERVISOR_LOST');
     assert.deepEqual(pidsIn(pids).filter(lives), []);
     assert.ok(notes.some((note) => note.event === 'supervisor-ended'));
@@ -145,7 +145,7 @@ test(
     assert.equal((await plain).error?.code, 'NODE_EXHAUSTED');
     const { code, message } = (await effectful).error!;
     assert.equal(code, 'MODULE_EXIT');
-    assert.match(message, /exit code 3; the work folder of this node was removed/);
+    assert.match(message, /exit code 3; the node's work directory was deleted/);
   },
 );
 

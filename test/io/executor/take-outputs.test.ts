@@ -51,7 +51,7 @@ test('a folder that is named stands for all that is in it, also for what pattern
   );
   await assert.rejects(
     takeOutputs(work, [{ name: 'none', pattern: 'sites' }], join(folder, 'taken')),
-    /output "none": no file matches "sites"; there is "site"$/,
+    /output "none": no file matches "sites"; did you mean "site"\?$/,
   );
 });
 
@@ -79,8 +79,8 @@ test('an output that nothing matches is told with what was probably meant', asyn
   mkdirSync(join(work, 'out'), { recursive: true });
   for (const name of ['report.md', 'out/IMG_1.JPG']) writeFileSync(join(work, name), '');
   for (const [pattern, says] of [
-    ['reprot.md', 'no file matches "reprot.md"; there is "report.md"'],
-    ['out/*.jpg', 'no file matches "out/*.jpg"; there is "out/IMG_1.JPG"'],
+    ['reprot.md', 'no file matches "reprot.md"; did you mean "report.md"?'],
+    ['out/*.jpg', 'no file matches "out/*.jpg"; did you mean "out/IMG_1.JPG"?'],
     ['film.mkv', 'no file matches "film.mkv"'],
     ['gone/a', 'no file matches "gone/a"'],
   ] as const)

@@ -29,15 +29,15 @@ test('an object gives values by key, other JSON the value "value", undefined non
   assert.deepEqual(kept(new Date(0)), { value: '1970-01-01T00:00:00.000Z' });
 });
 
-test('what has no JSON form is refused by name', () => {
+test('what cannot be converted to JSON is refused by name', () => {
   const cycle: Record<string, unknown> = {};
   cycle['self'] = cycle;
-  assert.match(refused({ big: 1n }), /value "big" has no JSON form: .*BigInt/);
+  assert.match(refused({ big: 1n }), /value "big" cannot be converted to JSON: .*BigInt/);
   assert.match(refused({ f: () => 1 }), /value "f" is a function/);
-  assert.match(refused({ cycle }), /value "cycle" has no JSON form/);
+  assert.match(refused({ cycle }), /value "cycle" cannot be converted to JSON/);
   assert.match(refused({ m: new Map() }), /value "m" is a Map/);
   assert.match(refused(new Uint8Array(3)), /value "value" is a Uint8Array/);
-  assert.match(refused({ 'a b': 1 }), /"a b" is no name/);
+  assert.match(refused({ 'a b': 1 }), /"a b" is not a valid value name/);
   assert.match(refused(JSON.parse('{"__proto__": 1}')), /__proto__/);
   assert.match(
     refused({ deep: JSON.parse('['.repeat(40) + ']'.repeat(40)) as unknown }),

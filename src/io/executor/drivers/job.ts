@@ -120,28 +120,28 @@ export function stopMessage(code: ErrorCode, timeoutMs: number): string {
     case 'MODULE_TIMEOUT':
       return `ran longer than its timeout of ${timeoutMs / 1000} s`;
     case 'MODULE_CANCELLED':
-      return 'cancelled while it ran';
+      return 'cancelled while running';
     case 'MODULE_FENCED':
-      return 'killed: the node lost contact for so long that another may execute this module, which must not run twice at a time';
+      return 'killed because the node lost contact with the cluster: another node may take over this module, and it must not run twice at the same time';
     case 'NODE_STOPPING':
-      return 'the node stopped while it ran';
+      return 'the node stopped while the module was running';
     case 'NODE_EXHAUSTED':
-      return 'ended because the disk of the node was full, and most of what was on it was its own';
+      return "stopped because the node's disk was full and this module was using the most space";
     default:
-      return `ended with ${code}`;
+      return `stopped with ${code}`;
   }
 }
 
 /** The error message for a module that was killed by the signal that stopped its node. */
-export const stoppedFromOutsideMessage = 'it was ended together with its node';
+export const stoppedFromOutsideMessage = 'the module was stopped together with its node';
 
 /**
  * Returns the error message for a module hit by the OOM killer.
  * @param peak Its peak memory use in bytes, or 0 if unknown.
  */
 export function starvedMessage(peak: number): string {
-  const used = peak === 0 ? '' : `, when it used ${sizeText(peak)}`;
-  return `the system had no memory left and killed a process of it${used}`;
+  const used = peak === 0 ? '' : ` (peak usage: ${sizeText(peak)})`;
+  return `the system ran out of memory and killed one of the module's processes${used}`;
 }
 
 /** Converts an error from the `afterExit` hooks into the module's error. */

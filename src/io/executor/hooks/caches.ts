@@ -20,7 +20,11 @@ export const cachesHook: HookFactory = ({ caches = [], inputs }, id, { folder, o
         } catch (error) {
           over.throwIfAborted();
           const why = error instanceof Error ? error.message : String(error);
-          onCached(id, { cache, archive: '', problem: `it could not be unpacked: ${why}` });
+          onCached(id, {
+            cache,
+            archive: '',
+            problem: `the archive could not be unpacked: ${why}`,
+          });
           broken = cache;
           // A partial cache is worse than none, so start again with only the source files.
           await removeTree(work);

@@ -146,7 +146,7 @@ export class Checkpoints {
     }));
     if (JSON.stringify(files).length > FILE_LIST_LENGTH_MAX)
       throw new Error(
-        `the list of its files is longer than ${FILE_LIST_LENGTH_MAX} characters: keep fewer files, or shorter paths`,
+        `the checkpoint's file list is longer than ${FILE_LIST_LENGTH_MAX} characters: use fewer files or shorter paths`,
       );
     await mkdir(target, { recursive: true, mode: 0o700 });
     try {
@@ -188,7 +188,7 @@ async function list(folder: string): Promise<Found[]> {
     found.set(where, foundOf(where, below(root, behind), stats, link));
     if (found.size > FILES_COUNT_MAX)
       throw new Error(
-        `it has more than ${FILES_COUNT_MAX} files: keep fewer, or one archive of them`,
+        `the checkpoint has more than ${FILES_COUNT_MAX} files: use fewer files or pack them into an archive`,
       );
   }
   return [...found.values()]

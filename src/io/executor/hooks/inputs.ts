@@ -19,7 +19,7 @@ export const inputsHook: HookFactory = (head) => {
       if (file === '') return undefined;
       return {
         code: 'MODULE_INPUT',
-        message: `one of its inputs was written to while it ran (${path.basename(file)}), so what it made of it cannot be believed. Large inputs are shared with other modules: copy what has to be changed`,
+        message: `an input (${path.basename(file)}) was modified while the module ran, so its outputs cannot be trusted. Large inputs are shared with other modules: copy a file before changing it`,
       };
     },
   };

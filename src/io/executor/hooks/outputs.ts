@@ -93,7 +93,7 @@ export async function takeOutputs(
 
 function refuseNoFolder(error: unknown): never {
   if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
-  throw new OutputProblem('the module removed its work folder, and its outputs with it');
+  throw new OutputProblem('the module deleted its working directory, including its outputs');
 }
 
 async function sourceOf(
@@ -109,12 +109,12 @@ async function sourceOf(
     throw problem(
       where.includes('\ufffd')
         ? 'has a name that is not UTF-8: rename it'
-        : 'went away while it was taken',
+        : 'disappeared while the outputs were being collected',
     );
   });
   if ((Number(stats.mode) & OTHER_USER_BITS) !== 0)
     throw problem(
-      'is executed as another user or group (setuid, setgid), which no file that travels is: `chmod ug-s` it, or pack it',
+      'has the setuid or setgid bit, which artifacts cannot have: run `chmod ug-s` on it, or pack it into an archive',
     );
   return {
     executable: (Number(stats.mode) & 0o111) !== 0,
@@ -145,7 +145,7 @@ class TakenList {
     this.#length += JSON.stringify(file).length + 1;
     if (this.#length > FILE_LIST_LENGTH_MAX)
       throw new OutputProblem(
-        `output "${known.output}": the list of all outputs is longer than ${FILE_LIST_LENGTH_MAX} characters: leave fewer files, shorter paths, or fewer outputs with the same files`,
+        `output "${known.output}": the list of all outputs is longer than ${FILE_LIST_LENGTH_MAX} characters: use fewer files, shorter paths, or fewer overlapping outputs`,
       );
     this.files.push(file);
   }

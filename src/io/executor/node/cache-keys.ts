@@ -51,7 +51,7 @@ function checkedKey(key: string): string {
   if (key !== '' && key.length <= CACHE_KEY_LENGTH_MAX && key.isWellFormed()) return key;
   throw new SkeinError(
     'MODULE_SPAWN',
-    `the key of a cache has ${key.length} characters; allowed: 1 to ${CACHE_KEY_LENGTH_MAX}`,
+    `a cache key has ${key.length} characters; it must be valid Unicode of 1 to ${CACHE_KEY_LENGTH_MAX} characters`,
   );
 }
 

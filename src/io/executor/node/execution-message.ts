@@ -4,7 +4,7 @@
 import { filesOf } from '../../../core/cell/spec/files.ts';
 import { isExclusive } from '../../../core/cell/spec/policy.ts';
 import type { ModuleSpec } from '../../../core/cell/spec/types.ts';
-import { plainSuccess } from '../../../core/cell/state/dependency-results.ts';
+import { LOST_FILES_TEXT, plainSuccess } from '../../../core/cell/state/dependency-results.ts';
 import type { ModuleContext } from '../../../ports/module-function.ts';
 import type { Execution, ExecutionItem } from '../../../ports/executor.ts';
 import type { EvaluatedItem, EvaluateEnv } from '../shared/environment.ts';
@@ -58,8 +58,9 @@ export function needsOf({
  * without them instead of having them rebuilt.
  */
 export function lostFilesOf({ needEnds = {} }: Execution): string[] {
+  const { prefix, suffix } = LOST_FILES_TEXT;
   return Object.values(needEnds).flatMap(({ failures }) =>
-    failures.filter((text) => /^the files of .* are lost$/s.test(text)),
+    failures.filter((text) => text.startsWith(prefix) && text.endsWith(suffix)),
   );
 }
 

@@ -109,14 +109,22 @@ class NodeExecutor implements ProcessExecutor {
     };
     const { fence, spec } = execution;
     if (this.#stopped)
-      return this.#refuse(active, 'NODE_STOPPING', 'the node stops and starts nothing any more');
+      return this.#refuse(
+        active,
+        'NODE_STOPPING',
+        'the node is shutting down and starts no new modules',
+      );
     if (this.#active.has(fence))
-      return this.#refuse(active, 'MODULE_SPAWN', `fence ${fence} is executed already`);
+      return this.#refuse(
+        active,
+        'MODULE_SPAWN',
+        `an execution with fence ${fence} is already running`,
+      );
     if (this.#active.size >= EXECUTIONS_MAX)
       return this.#refuse(
         active,
         'MODULE_SPAWN',
-        `this node executes ${EXECUTIONS_MAX} modules already`,
+        `this node is already running the maximum of ${EXECUTIONS_MAX} modules`,
       );
     if (isExclusive(spec) && this.#supervised.fenced)
       return this.#refuse(active, 'MODULE_FENCED', stopMessage('MODULE_FENCED', 0));

@@ -169,7 +169,7 @@ export async function recordAll(
     observer.notify({
       level: 'warn',
       event: 'log-not-kept',
-      message: `the output of a module could not be kept, only its end is: ${messageOf(log.reason)}`,
+      message: `could not store a module's log, so only its last lines are kept: ${messageOf(log.reason)}`,
     });
   if (files.status === 'fulfilled')
     return files.value === undefined ? whole : { ...whole, files: files.value };
@@ -245,7 +245,7 @@ async function namedFiles(
   shelf: FileShelf,
 ): Promise<Record<string, FilesRef>> {
   for (const { path: where } of files)
-    if (!isSafePath(where)) throw new Error(`${JSON.stringify(where)} is no path of an output`);
+    if (!isSafePath(where)) throw new Error(`${JSON.stringify(where)} is not a valid output path`);
   // One file may belong to several outputs.
   const taken = [...new Set(files.flatMap((file) => (isFolder(file) ? [] : [file.taken])))];
   const named = await shelf.takeFiles(taken).catch((error: unknown) => refuseWritten(error, files));
@@ -268,7 +268,7 @@ function refuseWritten(error: unknown, files: readonly TakenFile[]): never {
     : undefined;
   if (written === undefined) throw error;
   throw new Error(
-    `output "${written.output}": ${JSON.stringify(written.path.slice(0, 200))} was still written to when the module had ended: let the module wait for what writes it`,
+    `output "${written.output}": ${JSON.stringify(written.path.slice(0, 200))} was still being written after the module exited: make the module wait for the process that writes it`,
   );
 }
 

@@ -27,7 +27,7 @@ export function outcomeOfLine(line: Line, times: Times): Outcome {
     head = record(JSON.parse(line.head));
     body = line.body === '{}' ? {} : JSON.parse(line.body);
   } catch {
-    return failed('MODULE_OUTPUT', 'its result could not be read', null, '', times);
+    return failed('MODULE_OUTPUT', "the module's result could not be parsed", null, '', times);
   }
   const tail = typeof head.tail === 'string' ? clipText(head.tail, TAIL_BYTES_MAX) : '';
   const exitCode = Number.isSafeInteger(head.exitCode) ? (head.exitCode as number) : null;

@@ -36,7 +36,7 @@ export async function keepCheckpoint<T extends Checkpointed>(
     notify({
       level: 'warn',
       event: 'checkpoint-not-kept',
-      message: `a checkpoint of ${active?.execution.spec.name ?? 'a module'} could not be kept: ${message}`,
+      message: `could not store a checkpoint of ${active?.execution.spec.name ?? 'a module'}: ${message}`,
     });
   } finally {
     if (wanted !== undefined) wanted.checkpointing = false;

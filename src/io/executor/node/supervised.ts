@@ -243,7 +243,8 @@ export class Supervised {
   }
 
   get shelf(): FileShelf {
-    if (this.#init.files === undefined) throw new Error('this node keeps no files');
+    if (this.#init.files === undefined)
+      throw new Error('this node has no blob store, so it cannot run modules with files');
     return this.#init.files;
   }
 
@@ -254,7 +255,7 @@ export class Supervised {
       this.#init.observer.notify({
         level: 'debug',
         event: 'supervisor-ready',
-        message: 'the supervisor of module processes is ready',
+        message: 'the process supervisor is ready',
         data: { pid: this.#link.pid },
       });
       return;

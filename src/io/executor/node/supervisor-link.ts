@@ -106,14 +106,14 @@ export class SupervisorLink {
       notify({
         level: 'warn',
         event: 'orphans-killed',
-        message: `killed ${query.known.size} processes that an earlier start of this node left`,
+        message: `killed ${query.known.size} orphaned processes left by an earlier start of this node`,
       });
     clearTaken(workDir);
     if (!clean)
       notify({
         level: 'error',
         event: 'orphans-alive',
-        message: 'processes that an earlier start of this node left could not be killed',
+        message: 'could not kill all orphaned processes left by an earlier start of this node',
       });
   }
 
@@ -183,7 +183,7 @@ export class SupervisorLink {
     });
     const channel = (child.stdio as readonly unknown[] | undefined)?.[3];
     child.once('error', (error) => this.#ended(child, error.message));
-    if (!(channel instanceof Socket)) throw new Error('no file descriptor is left for it');
+    if (!(channel instanceof Socket)) throw new Error('out of file descriptors');
     child.once('exit', (code, signal) =>
       this.#ended(child, signal ?? `exit code ${code ?? -1}`, signal !== null),
     );
@@ -250,7 +250,7 @@ export class SupervisorLink {
       this.#stopped();
       return;
     }
-    const why = `the supervisor ended (${how})${this.#stderr === '' ? '' : `: ${this.#stderr.trim()}`}`;
+    const why = `the supervisor exited unexpectedly (${how})${this.#stderr === '' ? '' : `: ${this.#stderr.trim()}`}`;
     this.problem = why;
     this.#failed();
     this.#init.notify({ level: 'error', event: 'supervisor-ended', message: why });

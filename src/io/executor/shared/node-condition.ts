@@ -13,13 +13,13 @@ const lacks: Readonly<Record<string, string>> = {
   EMFILE: 'too many open files (EMFILE): raise the limit (ulimit -n) or lower --slots',
   ENFILE: 'too many open files (ENFILE): raise the limit (ulimit -n) or lower --slots',
   EAGAIN:
-    'the system has no room for another process (EAGAIN): raise the limit (ulimit -u) or lower --slots',
-  ENOMEM: 'the system has no memory for another process (ENOMEM)',
-  ENOSPC: 'no space is left for the work folder (ENOSPC)',
-  EDQUOT: 'no space is left for the work folder (EDQUOT)',
-  EROFS: 'the disk of the work folder is read-only (EROFS)',
-  EIO: 'the disk of the work folder cannot be read or written (EIO)',
-  ESTALE: 'the disk of the work folder is gone (ESTALE)',
+    'the process limit has been reached (EAGAIN): raise the limit (ulimit -u) or lower --slots',
+  ENOMEM: 'not enough memory to start another process (ENOMEM)',
+  ENOSPC: 'no space is left on the disk of the working directory (ENOSPC)',
+  EDQUOT: 'the disk quota for the working directory is exceeded (EDQUOT)',
+  EROFS: 'the disk of the working directory is read-only (EROFS)',
+  EIO: 'I/O error on the disk of the working directory (EIO)',
+  ESTALE: 'the disk of the working directory is no longer available (ESTALE)',
 };
 
 /** Returns the message for an error that is the node's fault, or undefined for any other. */
@@ -38,7 +38,7 @@ export function codeOfError(error: unknown): ErrorCode {
 export function messageOfError(error: unknown): string {
   const { code, message } = error as NodeJS.ErrnoException;
   if (code === 'E2BIG')
-    return 'the command with its environment is larger than the system allows (E2BIG): hand big values over as files';
+    return 'the command and its environment variables exceed the system limit (E2BIG): pass large values as files';
   return lackOf(error) ?? (error instanceof Error ? message : String(error));
 }
 

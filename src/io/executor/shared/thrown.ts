@@ -23,7 +23,7 @@ export function thrownMessage(thrown: unknown, folder = ''): string {
       ERROR_MESSAGE_BYTES_MAX,
     );
   } catch {
-    return 'threw something that cannot be described';
+    return 'threw a value that cannot be converted to text';
   }
 }
 

@@ -23,7 +23,7 @@ export function problemOfName(name: string): string {
   if (name.length > VALUE_NAME_LENGTH_MAX)
     return `the name "${shortened(name)}" is longer than ${VALUE_NAME_LENGTH_MAX} characters`;
   if (!namePattern.test(name))
-    return `"${shortened(name)}" is no name for a value (letters, digits, "_", "-", "."; not a digit first)`;
+    return `"${shortened(name)}" is not a valid value name: use letters, digits, "_", "-" and ".", and start with a letter or "_"`;
   return '';
 }
 
@@ -40,13 +40,13 @@ export function checkValues(values: Readonly<Record<string, unknown>>): ValuesRe
     if (value === undefined) continue;
     const nameProblem = problemOfName(name);
     if (nameProblem !== '') return refuse(nameProblem);
-    if (++count > VALUES_MAX) return refuse(`more than ${VALUES_MAX} values`);
+    if (++count > VALUES_MAX) return refuse(`a module cannot have more than ${VALUES_MAX} values`);
     const encoded = encode(value);
     if (!encoded.ok) return refuse(`value "${name}" ${encoded.message}`);
     const valueBytes = Buffer.byteLength(encoded.text);
     if (valueBytes > VALUE_BYTES_MAX) {
       return refuse(
-        `value "${name}" takes ${valueBytes} bytes as JSON; at most ${VALUE_BYTES_MAX} are kept: leave bigger results as a file, under \`outputs\``,
+        `value "${name}" takes ${valueBytes} bytes as JSON; the limit is ${VALUE_BYTES_MAX}: write larger results to a file and list it under \`outputs\``,
       );
     }
     bytes += valueBytes + name.length;
@@ -91,18 +91,21 @@ function encode(value: unknown): { ok: true; text: string } | { ok: false; messa
     ArrayBuffer.isView(value) ||
     value instanceof ArrayBuffer
   ) {
-    return { ok: false, message: `is a ${value.constructor.name}, which has no JSON form` };
+    return {
+      ok: false,
+      message: `is a ${value.constructor.name}, which cannot be converted to JSON`,
+    };
   }
   let text: string | undefined;
   try {
     text = JSON.stringify(value);
   } catch (error) {
-    return { ok: false, message: `has no JSON form: ${firstLine(error)}` };
+    return { ok: false, message: `cannot be converted to JSON: ${firstLine(error)}` };
   }
   if (text === undefined)
-    return { ok: false, message: `is a ${typeof value}, which has no JSON form` };
+    return { ok: false, message: `is a ${typeof value}, which cannot be converted to JSON` };
   if (text.length <= VALUE_BYTES_MAX && deeperThan(text, VALUE_DEPTH_MAX))
-    return { ok: false, message: `is nested deeper than ${VALUE_DEPTH_MAX}` };
+    return { ok: false, message: `is nested deeper than ${VALUE_DEPTH_MAX} levels` };
   return { ok: true, text };
 }
 

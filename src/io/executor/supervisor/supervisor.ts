@@ -133,7 +133,7 @@ class Supervisor {
         this.#note({
           level: 'error',
           event: 'supervisor-message-unknown',
-          message: `the supervisor does not know the message "${line.kind}"`,
+          message: `the supervisor received an unknown message "${line.kind}"`,
         });
     }
   }
@@ -182,7 +182,7 @@ class Supervisor {
       this.#note({
         level: 'warn',
         event: 'log-not-kept',
-        message: `the output of a module could not be written to the disk, only its end is kept: ${problem}`,
+        message: `could not write a module's log to disk, so only its last lines are kept: ${problem}`,
       });
     if (log !== undefined) this.#writer.send('kept', id, JSON.stringify(log));
     for (let at = 0; at < taken.length; at += FILES_PER_LINE)

@@ -34,16 +34,16 @@ export async function packCache(
 ): Promise<string> {
   try {
     const names = await namesOf(work, patterns);
-    if (names.length === 0) return `nothing is there by the name of ${patterns.join(', ')}`;
+    if (names.length === 0) return `no file matches ${patterns.join(', ')}`;
     if (names.join(' ').length > NAMES_LENGTH_MAX)
-      return 'too many files fit its patterns: name their folder';
+      return "too many files match the cache's paths: list their directory instead";
     await tar(['-c', '-f', '-', '-C', work, ...names], over, (_input, output) =>
       pipeline([output, ...compressing(), createWriteStream(archive, { mode: 0o600 })]),
     );
     return '';
   } catch (error) {
     await rm(archive, { force: true }).catch(() => undefined);
-    return over.aborted ? 'the module was to end before it was packed' : messageOf(error);
+    return over.aborted ? 'the module was stopped before the cache was packed' : messageOf(error);
   }
 }
 
@@ -51,7 +51,7 @@ export async function packCache(
 export async function unpackCache(work: string, archive: string, over: AbortSignal): Promise<void> {
   const isCompressed = (await firstWord(archive)) === ZSTD_MARK;
   if (isCompressed && !hasZstd())
-    throw new Error('it is compressed with zstd, which this Node.js does not have');
+    throw new Error('it is compressed with zstd, which this version of Node.js does not support');
   const undoing = isCompressed ? [zlib.createZstdDecompress({ chunkSize: PIPE_BYTES })] : [];
   // Do not restore owners (-o), because the archive may come from another node.
   await tar(['-x', '-o', '-f', '-', '-C', work], over, (input) =>
@@ -130,5 +130,7 @@ async function firstWord(file: string): Promise<number> {
 
 function messageOf(error: unknown): string {
   const { code, message } = error as NodeJS.ErrnoException;
-  return code === 'ENOENT' && message.includes('spawn') ? 'there is no program `tar`' : message;
+  return code === 'ENOENT' && message.includes('spawn')
+    ? '`tar` is not installed on this node'
+    : message;
 }

@@ -101,7 +101,9 @@ export class OutputFinder {
       ending === undefined
         ? suggest(wanted, others)
         : others.find((name) => name.toLowerCase().endsWith(ending));
-    return near === undefined ? '' : `; there is ${JSON.stringify(path.posix.join(folder, near))}`;
+    return near === undefined
+      ? ''
+      : `; did you mean ${JSON.stringify(path.posix.join(folder, near))}?`;
   }
 
   /**
@@ -150,15 +152,17 @@ export class OutputFinder {
     const folder = await this.#above(found, where);
     const file = path.join(folder, path.posix.basename(where));
     if (kind.isFile()) return found.addFile(where, { real: file });
-    if (!kind.isSymbolicLink()) throw found.refuse(where, 'is neither a file nor a link to one');
+    if (!kind.isSymbolicLink())
+      throw found.refuse(where, 'is neither a regular file nor a symlink to one');
     const real = await realpath(file).catch(() => '');
-    if (real === '') throw found.refuse(where, 'is a link to nothing');
-    if (!isWithin(this.#root, real)) throw found.refuse(where, 'leads out of the work folder');
+    if (real === '') throw found.refuse(where, 'is a broken symlink');
+    if (!isWithin(this.#root, real))
+      throw found.refuse(where, 'points outside the working directory');
     const behind = await stat(real, { bigint: true });
     const link = await linkTarget(this.#root, file, real);
     if (behind.isDirectory()) found.addFolder(where, { marks: readMarks(behind), link });
     else if (behind.isFile()) found.addFile(where, { real, link });
-    else throw found.refuse(where, 'is a link to something that is no file');
+    else throw found.refuse(where, 'is a symlink to a special file');
   }
 
   async #addFolder(found: Findings, where: string): Promise<void> {
@@ -172,7 +176,7 @@ export class OutputFinder {
     for (let at = where.indexOf('/'); at !== -1; at = where.indexOf('/', at + 1)) {
       const above = where.slice(0, at);
       const folder = await this.#folder(this.#absolute(above));
-      if (folder === undefined) throw found.refuse(where, 'leads out of the work folder');
+      if (folder === undefined) throw found.refuse(where, 'points outside the working directory');
       found.addFolder(above, { marks: folder.marks });
       ({ real } = folder);
     }
@@ -221,8 +225,8 @@ class Findings {
     throw this.refuse(
       where,
       where.includes('\\')
-        ? 'has a backslash in its name, which files that travel cannot have: rename it'
-        : 'cannot be the path of an output',
+        ? 'has a backslash in its name, which artifacts cannot have: rename it'
+        : 'is not a valid output path',
     );
   }
 
@@ -234,7 +238,7 @@ class Findings {
   addFolder(where: string, folder: FoundFolder): void {
     if (this.#folders.has(where)) return;
     this.#folders.set(where, folder);
-    this.#checkCount(this.#folders.size, 'folders');
+    this.#checkCount(this.#folders.size, 'directories');
   }
 
   #checkCount(count: number, what: string): void {
@@ -251,7 +255,7 @@ class Findings {
       if (link !== undefined && (!isHere(link) || `${where}/`.startsWith(`${link}/`)))
         throw this.refuse(
           where,
-          'is a link to a folder that is no other part of the output: leave a folder, or remove the link',
+          'is a symlink to a directory that is outside the output or contains the link: replace it with a directory, or remove it',
         );
     return { files: sorted(this.#files), folders: sorted(this.#folders) };
   }

@@ -42,20 +42,18 @@ export function parseOutput(bytes: Uint8Array): ValuesResult {
       const name = line.slice(0, heredoc);
       const delimiter = line.slice(heredoc + 2);
       const problem =
-        delimiter === ''
-          ? `"${shortened(name)}<<" lacks the word that ends it`
-          : problemOfName(name);
+        delimiter === '' ? `"${shortened(name)}<<" has no delimiter` : problemOfName(name);
       if (problem !== '') return refuse(first, problem);
       const end = lines.indexOf(delimiter, at);
       if (end < 0)
         return refuse(
           first,
-          `"${name}<<${shortened(delimiter)}" is not ended by a line "${shortened(delimiter)}"`,
+          `"${name}<<${shortened(delimiter)}" is not closed by a line "${shortened(delimiter)}"`,
         );
       values.set(name, lines.slice(at, end).join('\n'));
       at = end + 1;
     } else {
-      return refuse(at, `"${shortened(line)}" is neither name=value nor name<<WORD`);
+      return refuse(at, `"${shortened(line)}" is neither name=value nor name<<DELIMITER`);
     }
   }
   return checkValues(Object.fromEntries(values));
@@ -76,12 +74,12 @@ export function readOutput(path: string): ValuesResult {
   }
   try {
     const info = fstatSync(fd);
-    if (!info.isFile()) return { ok: false, message: 'SKEIN_OUTPUT is not a plain file any more' };
+    if (!info.isFile()) return { ok: false, message: 'SKEIN_OUTPUT is no longer a regular file' };
     if (info.size === 0) return { ok: true, values: {} };
     if (info.size > OUTPUT_FILE_BYTES_MAX)
       return {
         ok: false,
-        message: `SKEIN_OUTPUT holds ${info.size} bytes; at most ${OUTPUT_FILE_BYTES_MAX} are read`,
+        message: `SKEIN_OUTPUT holds ${info.size} bytes; the limit is ${OUTPUT_FILE_BYTES_MAX}`,
       };
     const bytes = Buffer.alloc(info.size);
     return parseOutput(bytes.subarray(0, readSync(fd, bytes, 0, bytes.length, 0)));

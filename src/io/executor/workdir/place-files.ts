@@ -149,14 +149,14 @@ export async function intact(source: string): Promise<Stats> {
     throw error.code === 'ENOENT'
       ? new SkeinError(
           'INPUT_MISSING',
-          `${path.basename(source)} was removed from this disk before the module began`,
+          `blob ${path.basename(source)} was deleted from this node before the module started`,
         )
       : error;
   });
   if (!isSealed(stats) && !isUnsynced(stats))
     throw new SkeinError(
       'INPUT_MISSING',
-      `somebody wrote to ${path.basename(source)} before the module began`,
+      `blob ${path.basename(source)} was modified before the module started`,
     );
   return stats;
 }
@@ -170,7 +170,7 @@ export function checkForWindows({ variable, files }: PlacedInput): void {
   const refuse = (where: string, why: string): SkeinError =>
     new SkeinError(
       'MODULE_INPUT',
-      `input ${variable}: ${JSON.stringify(where.slice(0, 200))} cannot be a file on Windows: ${why}. Rename it where it is made, or require another system with \`os\``,
+      `input ${variable}: ${JSON.stringify(where.slice(0, 200))} is not a valid file name on Windows: ${why}. Rename it in the module that creates it, or require another system with \`os\``,
     );
   for (const where of paths) {
     const why = windowsProblem(where);

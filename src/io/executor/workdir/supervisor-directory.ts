@@ -55,6 +55,6 @@ export class SupervisorFolder {
  */
 export function lackAtEnd(folder: SupervisorFolder, made: number): string {
   return folder.lostSince(made)
-    ? 'the work folder of this node was removed while it was executed'
+    ? "the node's work directory was deleted while the module was running"
     : folder.room.lackSince(made);
 }

@@ -191,7 +191,7 @@ export class CommandJob implements Job {
     this.#become({ name: 'killed', process, code }, 'killing');
     const { message } = this.#stopped(code);
     this.#after(KILL_WAIT_MS, () =>
-      this.#end({ code, message: `${message}; its process does not end even on SIGKILL` }),
+      this.#end({ code, message: `${message}; its process did not exit even after SIGKILL` }),
     );
   }
 
@@ -292,7 +292,7 @@ export class CommandJob implements Job {
   /** Performs a state transition, asserting that the current state is one of `from`. */
   #become(next: State, ...from: readonly State['name'][]): void {
     const { name } = this.#state;
-    assert(from.includes(name), `a command that is ${name} cannot be ${next.name}`);
+    assert(from.includes(name), `invalid command transition from ${name} to ${next.name}`);
     for (const timer of this.#timers.splice(0)) clearTimeout(timer);
     this.#state = next;
   }

@@ -74,7 +74,7 @@ async function success(command: EndedCommand): Promise<Verdict> {
   // A module that deletes SKEIN_OUTPUT simply has no values. If the node lost the file, that is an
   // error.
   if (!existsSync(files.output) && lackOf(command) !== '')
-    return failure(command, 'MODULE_OUTPUT', 'what it had written is gone');
+    return failure(command, 'MODULE_OUTPUT', 'the SKEIN_OUTPUT file is missing');
   const read = readOutput(files.output);
   if (!read.ok) return { code: 'MODULE_OUTPUT', message: read.message };
   const values = JSON.stringify(read.values);
@@ -111,7 +111,7 @@ function stoppedFromOutside({ tools, startedAt }: EndedCommand): boolean {
 /** Explains the exit codes that have a special meaning in shells. */
 function exitMessage(code: number, { files, printed }: EndedCommand): string {
   if (hasMarkBeforeProgram(printed()))
-    return `exit code ${code}: a script begins with an invisible mark (U+FEFF) before its \`#!\`: save it as UTF-8 without BOM`;
+    return `exit code ${code}: a script has a byte order mark (U+FEFF) before its \`#!\`: save it as UTF-8 without BOM`;
   const why = code === 126 || code === 127 ? whyNotExecuted(printed(), files) : undefined;
   if (why !== undefined) return `exit code ${code}: ${why}`;
   if (code === 126) return 'exit code 126: the command was found but cannot be executed';

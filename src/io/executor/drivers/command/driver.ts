@@ -29,7 +29,7 @@ export const commandDriver: Driver<ActionOf<'run'>> = {
       mark: `${init.scope}/${init.boot}-launcher`,
       signals,
       // A launcher stands in for the supervisor as a command's parent, so killing one has the same effect.
-      onLost: () => shared.onFatal('the process that had started a command was killed'),
+      onLost: () => shared.onFatal('the launcher process of a running command was killed'),
     });
     const sweeper = new DaemonSweeper(shared, launchers);
     const tools: CommandTools = {

@@ -18,7 +18,7 @@ const LINES_MAX = 10;
 /** Linux reads at most this much of a `#!` line. */
 const FIRST_LINE_BYTES = 256;
 
-const windowsLines = 'has the line ends of Windows: save it with those of Unix (LF)';
+const windowsLines = 'has Windows line endings (CRLF): save it with Unix line endings (LF)';
 
 /**
  * Returns the reason, or undefined if none is found.
@@ -53,12 +53,12 @@ function troubleWith(file: string): string | undefined {
   try {
     const stats = statSync(file);
     if (!stats.isFile()) return undefined;
-    if ((stats.mode & 0o111) === 0) return 'is not executable: `chmod +x` makes it so';
+    if ((stats.mode & 0o111) === 0) return 'is not executable: run `chmod +x` on it';
     const program = /^#![ \t]*([^ \t\n]+)/.exec(firstBytes(file))?.[1];
     if (program === undefined || existsSync(program)) return undefined;
     return program.endsWith('\r')
       ? windowsLines
-      : `is to be read by ${program}, which this node does not have`;
+      : `needs the interpreter ${program}, which is not installed on this node`;
   } catch {
     // The module may have deleted the file or made it unreadable.
     return undefined;

@@ -63,18 +63,18 @@ export function launcherProgram(): string | undefined {
   const system = process.platform === 'linux' ? systems[process.arch] : undefined;
   if (system === undefined) return undefined;
   return String.raw`
-# A Perl that is made for another processor has other numbers.
+# Exit if this Perl was built for another architecture, whose system call numbers differ.
 open(my $self, '<', '/proc/self/exe') or exit 1;
 sysread($self, my $header, 20);
 unpack('x4 C', $header) == 2 && unpack('x18 v', $header) == ${system.machine} or exit 1;
 close $self;
 open(STDIN, '<', '/dev/null') or exit 1;
-# Perl closes it when another program is executed.
+# Perl opens the socket with close-on-exec, so commands do not inherit it.
 open(my $supervisor, '+<&=', 3) or exit 1;
-# PR_SET_NAME. PR_SET_CHILD_SUBREAPER: whatever loses its parent becomes a child of this process.
+# PR_SET_NAME. PR_SET_CHILD_SUBREAPER: orphaned descendants become children of this process.
 syscall(${system.prctl}, 15, my $name = '${LAUNCHER_NAME}', 0, 0, 0);
 syscall(${system.prctl}, 36, 1, 0, 0, 0) == 0 or exit 1;
-# Perl ignores the first, which commands would inherit. The others are not heeded, as in the supervisor.
+# Perl ignores SIGFPE, which commands would inherit. Stop signals are ignored, as in the supervisor.
 $SIG{FPE} = 'DEFAULT';
 $SIG{INT} = $SIG{TERM} = $SIG{HUP} = 'IGNORE';
 
@@ -84,14 +84,14 @@ while (1) {
   my $gone;
   do { $gone = wait } until $gone == $pid || $gone < 0;
   my $status = $?;
-  # WNOHANG: 0 says that a child lives, -1 that there is none.
+  # WNOHANG: 0 means that a child is alive, -1 that there is none.
   do { $gone = waitpid(-1, 1) } while $gone > 0;
   syswrite($supervisor, "ended $status " . ($gone < 0 ? 1 : 0) . "\n");
   1 while $gone >= 0 && wait > 0;
-  # A child that was killed may have left its request unread, which no other child must find.
+  # A killed child may have left its request unread, and the next child must not run it.
   last if $status & 127;
 }
-# The supervisor hangs up first: it would take a request that it cannot write for a launcher that was killed.
+# Let the supervisor close the socket first, or a failed write would look like a killed launcher.
 1 while sysread($supervisor, my $unread, 4096);
 
 sub launch {

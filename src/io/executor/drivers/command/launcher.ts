@@ -113,7 +113,7 @@ export class Launcher {
    */
   launch(request: Uint8Array, onEnd: (end: CommandEnd) => void): number {
     const state = this.#state;
-    assert(state.name === 'ready', `a launcher that is ${state.name} cannot start a command`);
+    assert(state.name === 'ready', `a launcher in state ${state.name} cannot start a command`);
     this.#state = { name: 'running', pid: state.pid, onEnd };
     this.#channel.write(request);
     return state.pid;

@@ -84,7 +84,7 @@ export function shellArguments(
   // saves a process and exposes the signal that ends it.
   if (isPlain(command)) return [...shell.arguments, '-c', `${first}${command}`];
   if (command.includes('\0'))
-    throw new Error('the command holds a zero byte, which no shell takes');
+    throw new Error('the command contains a NUL byte, which shells do not accept');
   const file = join(folder, 'command.sh');
   writeFileSync(file, command, { mode: 0o600 });
   return [...shell.arguments, '-c', `${first}${scripts[shell.name]}`, shell.path, file];

@@ -297,7 +297,7 @@ export class CallJob implements Job {
   /** Performs a state transition, asserting that the current state is one of `from`. */
   #become(next: State, ...from: readonly State['name'][]): void {
     const { name } = this.#state;
-    assert(from.includes(name), `a function that is ${name} cannot be ${next.name}`);
+    assert(from.includes(name), `invalid function call transition from ${name} to ${next.name}`);
     clearTimeout(this.#timer);
     this.#state = next;
   }

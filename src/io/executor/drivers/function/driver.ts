@@ -51,7 +51,7 @@ export const functionDriver: Driver<ActionOf<'bundle'>> = {
       tools.notify({
         level: 'error',
         event: 'bundle-not-written',
-        message: `a bundle could not be written: ${String(error)}`,
+        message: `could not write a function bundle to disk: ${String(error)}`,
       });
     return {
       create: (id, head, headText) => new CallJob(id, head as CallHead, headText, tools, pool),

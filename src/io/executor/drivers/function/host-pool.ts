@@ -149,7 +149,11 @@ export class HostPool implements JobQueue {
     } catch (error) {
       this.#hosts.delete(host);
       host.kill();
-      job.lost(codeOfError(error), `no process for it: ${messageOfError(error)}`, null);
+      job.lost(
+        codeOfError(error),
+        `could not start a process for the function: ${messageOfError(error)}`,
+        null,
+      );
     }
     return host;
   }

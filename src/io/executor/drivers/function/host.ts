@@ -231,7 +231,7 @@ async function execute(id: number, head: CallHead, plain: Plain): Promise<void> 
     const result = valuesOfReturn(returned);
     if (current?.id !== id) return;
     if (result.ok) end('', '', JSON.stringify(result.values));
-    else end('MODULE_OUTPUT', `returned what cannot be kept: ${result.message}`);
+    else end('MODULE_OUTPUT', `invalid return value: ${result.message}`);
   } catch (error) {
     if (current?.id === id) end('MODULE_THREW', thrownMessage(error, codeFolder));
   } finally {
@@ -307,7 +307,7 @@ function onLine(line: Line): void {
 
 /** Reports an uncaught error. The supervisor then kills this process instead of reusing it. */
 function onFatal(error: unknown): void {
-  end('MODULE_THREW', `not caught: ${thrownMessage(error, codeFolder)}`, '{}', 'fatal');
+  end('MODULE_THREW', `uncaught error: ${thrownMessage(error, codeFolder)}`, '{}', 'fatal');
 }
 
 for (const stream of [process.stdout, process.stderr]) {

@@ -112,7 +112,11 @@ export class PooledHost implements JobHost {
       this.#pipe.attach(child);
     }
     child.once('error', (error) =>
-      this.#onGone(codeOfError(error), `no process for it: ${messageOfError(error)}`, null),
+      this.#onGone(
+        codeOfError(error),
+        `could not start a process for the function: ${messageOfError(error)}`,
+        null,
+      ),
     );
     child.once('exit', (code, signal) => this.#onExit(code, signal));
     this.#pid = child.pid;
@@ -126,7 +130,7 @@ export class PooledHost implements JobHost {
     const reader = new LineReader(
       HOST_LINE_LENGTH_MAX,
       (line) => this.#onLine(line),
-      () => this.#misbehaved('its process sent a message that is too large'),
+      () => this.#misbehaved("the function's process sent a message that is too large"),
     );
     channel.setEncoding('utf8');
     channel.on('data', (text: string) => reader.push(text));
@@ -156,7 +160,12 @@ export class PooledHost implements JobHost {
       // A killed process normally emits `exit`. Give up on one that is stuck in the kernel, or its
       // job would never end.
       setTimeout(
-        () => this.#onGone('MODULE_SPAWN', 'its process does not end even on SIGKILL', null),
+        () =>
+          this.#onGone(
+            'MODULE_SPAWN',
+            "the function's process did not exit even after SIGKILL",
+            null,
+          ),
         KILL_WAIT_MS,
       ).unref();
     });
@@ -224,11 +233,11 @@ export class PooledHost implements JobHost {
   #afterExit(code: number | null, signal: NodeJS.Signals | null): void {
     if (this.#whyKilled !== '') this.#onGone('MODULE_OUTPUT', this.#whyKilled, null);
     else if (signal !== null)
-      this.#onGone('MODULE_SIGNAL', `its process was ended by ${signal}`, null);
+      this.#onGone('MODULE_SIGNAL', `the function's process was killed by ${signal}`, null);
     else
       this.#onGone(
         'MODULE_EXIT',
-        `the function ended its process with exit code ${code ?? -1}`,
+        `the function's process exited with exit code ${code ?? -1}`,
         code,
       );
   }

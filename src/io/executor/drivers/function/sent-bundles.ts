@@ -40,7 +40,7 @@ export class SentBundles {
       return;
     }
     if (bundle === undefined)
-      throw new Error(`the run carries no bundle ${name.slice(0, 12)} for ${sourceName}`);
+      throw new Error(`the run does not contain bundle ${name.slice(0, 12)} for ${sourceName}`);
     const bytes = typeof bundle === 'string' ? Buffer.byteLength(bundle) : bundle.size;
     this.#makeRoom(bytes);
     if (typeof bundle === 'string') this.#init.send({ hash: name }, JSON.stringify(bundle));

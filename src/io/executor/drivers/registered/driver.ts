@@ -150,7 +150,7 @@ class RegisteredCall implements ModuleContext {
   #returned(value: unknown): void {
     const result = value === undefined ? noValues : keptValues(value);
     if (result.ok) this.#end('', '', result.values);
-    else this.#end('MODULE_OUTPUT', `returned what cannot be kept: ${result.message}`);
+    else this.#end('MODULE_OUTPUT', `invalid return value: ${result.message}`);
   }
 
   #end(code: ErrorCode | '', message: string, values: Values = nothing): void {
@@ -199,7 +199,7 @@ class RegisteredRunner implements Runner<Action> {
     if (target !== undefined) return target;
     const known = [...this.#functions.keys()].sort();
     throw new Error(
-      `this node has no registered function "${name}"; ${known.length === 0 ? 'none is registered' : `registered are ${known.join(', ')}`}`,
+      `this node has no registered function "${name}"; ${known.length === 0 ? 'no functions are registered' : `registered functions: ${known.join(', ')}`}`,
     );
   }
 
@@ -211,7 +211,7 @@ class RegisteredRunner implements Runner<Action> {
     this.#notify({
       level: 'warn',
       event: 'function-held-node',
-      message: `the function "${name}" (module ${module}) held this node for ${(heldMs / 1000).toFixed(1)} s, in which it answered nobody and could not lead: what computes for long belongs into a file of its own (uses: ./file.ts#${name}), which a process beside the node executes`,
+      message: `the function "${name}" (module ${module}) blocked this node's event loop for ${(heldMs / 1000).toFixed(1)} s, so the node could not answer peers or act as leader: move CPU-heavy code to its own file (uses: ./file.ts#${name}), which runs in a separate process`,
       data: { function: name, module, heldMs: Math.round(heldMs) },
     });
   }
