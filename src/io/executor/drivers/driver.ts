@@ -17,9 +17,9 @@ import type { JobFactory, JobTools } from './job.ts';
 export type ActionOf<Type> = Extract<ModuleAction, { readonly type: Type }>;
 
 export interface Driver<Action extends ModuleAction = ModuleAction> {
-  /** Is called once per executor, in the node. */
+  /** Called once per executor, in the node. */
   createRunner(tools: RunnerTools): Runner<Action>;
-  /** Is called once per supervisor, in the supervisor. */
+  /** Called once per supervisor, in the supervisor. */
   createJobFactory?(tools: JobTools): JobFactory;
   /**
    * Ends whatever the driver started under a mark that begins with `markPrefix`. Processes that
@@ -48,7 +48,7 @@ export interface RunnerTools {
 export interface Runner<Action extends ModuleAction = ModuleAction> {
   /** Starts an execution, or throws if it cannot. The execution must not end during this call. */
   start(task: Task<Action>): Handle;
-  /** Is called when a new supervisor has started, which has none of the earlier `send` messages. */
+  /** Called when a new supervisor has started, which has none of the earlier `send` messages. */
   supervisorStarted?(): void;
   /** Releases timers and other resources when the executor stops. */
   stop?(): void;
@@ -73,9 +73,9 @@ export interface JobRequest {
   readonly head: object;
   /** JSON text that is passed to `Job.start` without being parsed. */
   readonly body: string;
-  /** Is called when the job reports that its code is missing in the supervisor. */
+  /** Called when the job reports that its code is missing in the supervisor. */
   readonly onAbsent?: () => void;
-  /** Is called when the execution has ended, before the outcome is reported. */
+  /** Called when the execution has ended, before the outcome is reported. */
   readonly onEnd?: (outcome: Outcome) => void;
 }
 

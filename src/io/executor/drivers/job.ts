@@ -23,7 +23,7 @@ export interface JobFactory {
   create(id: number, head: JobHead, headText: string): Job;
   /** Handles a message that the driver's runner passed to `RunnerTools.send`. */
   receive?(message: object, body: string): void;
-  /** Is called when the supervisor exits. The factory must not start any process afterwards. */
+  /** Called when the supervisor exits. The factory must not start any process afterwards. */
   stop?(): void;
 }
 
@@ -40,7 +40,7 @@ export interface Job {
    * `now` overrides `grace`.
    */
   cancel(mode: CancelMode, code: ErrorCode): void;
-  /** Polls the job's progress and passes it to `JobTools.onProgress`. Is called every PROGRESS_READ_MS. */
+  /** Polls the job's progress and passes it to `JobTools.onProgress`. Called every PROGRESS_READ_MS. */
   readProgress?(): Promise<void>;
 }
 

@@ -167,7 +167,7 @@ export class Checkpoints {
   }
 }
 
-/** Is thrown when the checkpoint directory changed while it was being copied. */
+/** Thrown when the checkpoint directory changed while it was being copied. */
 class Changed extends Error {}
 
 /**

@@ -13,7 +13,7 @@ export type Variables = Readonly<Record<string, string>>;
 export interface Hook {
   /**
    * Prepares the execution's directory. If it throws, the execution fails without starting.
-   * @param over Is aborted if the execution ends first.
+   * @param over Aborted if the execution ends first.
    */
   beforeStart?(folder: WorkFolder, over: AbortSignal): Promise<Variables | undefined>;
   /** Returns an error if an execution that exited successfully must fail. Runs before `afterExit`. */

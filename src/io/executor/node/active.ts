@@ -24,7 +24,7 @@ export interface Active {
   /** The driver's request, if the execution runs in the supervisor. */
   request: JobRequest | undefined;
   /**
-   * Is set while the execution's file lists are being sent. `stop` is a cancellation to send
+   * Set while the execution's file lists are being sent. `stop` is a cancellation to send
    * afterwards, or ''.
    */
   telling: { stop: CancelHead | '' } | undefined;

@@ -40,7 +40,7 @@ import { commandFolder } from '../workdir/working-directory.ts';
 const LARGEST_BYTES_MIN = 1024 * 1024;
 
 export interface SupervisedEvents {
-  /** Is called when an execution has ended, successfully or not. */
+  /** Called when an execution has ended, successfully or not. */
   readonly ended: (active: Active, outcome: Outcome) => void;
   /** Starts an execution that was parked while a dead supervisor's processes were killed. */
   readonly begin: (active: Active) => void;

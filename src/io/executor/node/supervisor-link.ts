@@ -40,7 +40,7 @@ export interface SupervisorLinkInit {
   readonly now: () => number;
   readonly onLine: (line: Line) => void;
   /**
-   * Is called once for each supervisor that died unexpectedly, after its modules have been killed.
+   * Called once for each supervisor that died unexpectedly, after its modules have been killed.
    */
   readonly onLost: (why: string, couldWork: boolean) => void;
   readonly notify: (note: Note) => void;

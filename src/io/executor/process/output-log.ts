@@ -76,7 +76,7 @@ export class OutputLog {
   #finished = false;
 
   /**
-   * @param onLive Is called when the file is created, and whenever its oldest segment is deleted.
+   * @param onLive Called when the file is created, and whenever its oldest segment is deleted.
    */
   constructor(path: string, onLive: (live: LiveLog) => void, sizes: LogSizes = logSizes) {
     this.#path = path;

@@ -90,7 +90,7 @@ export class OutputPipe {
   #closed = false;
 
   /**
-   * @param onEnd Is called after every writer has closed the pipe and all output has been passed to
+   * @param onEnd Called after every writer has closed the pipe and all output has been passed to
    * `onData`.
    */
   constructor(stock: PipeStock, onData: (bytes: Buffer) => void, onEnd: () => void) {

@@ -82,8 +82,8 @@ export const LAUNCHER_IDLE_MS = 10_000;
 /** After a launcher has failed to start, no other is tried for this long. */
 export const LAUNCHER_RETRY_MS = 60_000;
 /**
- * How long to wait for output after a command has exited (`> >(tee log)`), and for the next write
- * of a file that a function did not await.
+ * How long to wait for output after a command has exited (`> >(tee log)`), and for further file
+ * writes that a function did not await.
  */
 export const LINGER_MS = 250;
 /**

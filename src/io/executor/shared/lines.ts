@@ -49,7 +49,7 @@ export class LineReader {
   #length = 0;
   #broken = false;
 
-  /** @param onTooLong Is called once if a line exceeds `lengthMax`. Nothing is read after that. */
+  /** @param onTooLong Called once if a line exceeds `lengthMax`. Nothing is read after that. */
   constructor(lengthMax: number, onLine: (line: Line) => void, onTooLong: () => void) {
     this.#lengthMax = lengthMax;
     this.#onLine = onLine;

@@ -43,10 +43,10 @@ export interface CommandInit {
     CommandTools,
     'init' | 'shell' | 'pipes' | 'launchers' | 'killer' | 'memory'
   >;
-  /** Is called shortly after `startCommand` if the process could not be created. */
+  /** Called shortly after `startCommand` if the process could not be created. */
   readonly onStartFailed: (error: Error) => void;
   readonly onExit: () => void;
-  /** Is called when every process has closed the output pipe. */
+  /** Called when every process has closed the output pipe. */
   readonly onOutputEnd: () => void;
 }
 

@@ -41,7 +41,7 @@ export interface LauncherInit {
   readonly mark: string;
   readonly onReady: (launcher: Launcher) => void;
   /**
-   * Is called once, when the launcher can no longer be used.
+   * Called once, when the launcher can no longer be used.
    * @param hadCommand Whether a command was running, whose exit will now never be reported.
    */
   readonly onGone: (launcher: Launcher, hadCommand: boolean) => void;

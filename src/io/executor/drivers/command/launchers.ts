@@ -15,7 +15,7 @@ export interface LaunchersInit {
   readonly countMax: number;
   readonly mark: string;
   readonly signals: Pick<StopSignals, 'heardSince'>;
-  /** Is called if a launcher is killed while its command is running. */
+  /** Called if a launcher is killed while its command is running. */
   readonly onLost: () => void;
 }
 
@@ -44,8 +44,8 @@ export class Launchers {
     const now = performance.now();
     const isBusy = now - this.#askedAt < LAUNCHER_IDLE_MS;
     this.#askedAt = now;
-    // A stop signal may have killed the launcher's waiting child, which would look like a failure
-    // of the next command.
+    // A stop signal may have killed the launcher's waiting child, and the next command would then
+    // appear to fail.
     for (const launcher of this.#ready)
       if (this.#init.signals.heardSince(launcher.startedAt)) launcher.dismiss();
     if (this.#ready.length === 0) {

@@ -14,7 +14,7 @@ export interface CallHead extends JobHead {
   readonly sourceName: string;
   /** Whether a function that throws after the OOM killer hit one of its processes fails with MODULE_MEMORY. */
   readonly tellsMemory?: boolean;
-  /** Is set by the supervisor in `call`, instead of `inputs` and `outputs`, if the function has files. */
+  /** Set by the supervisor in `call`, instead of `inputs` and `outputs`, if the function has files. */
   readonly place?: CallPlace;
 }
 

@@ -23,9 +23,9 @@ import { progressOf } from '../../workdir/progress-file.ts';
 import type { TreeQuery } from '../../process/process-table.ts';
 
 export interface HostEvents {
-  /** Is called when the process has finished a job and can take the next. */
+  /** Called when the process has finished a job and can take the next. */
   free(host: PooledHost): void;
-  /** Is called when the process has exited. */
+  /** Called when the process has exited. */
   gone(host: PooledHost): void;
 }
 
