@@ -24,10 +24,10 @@ export class JobFiles {
   #busy = false;
   #ended = false;
 
-  constructor(id: number, head: JobHead, tools: HookTools) {
+  constructor(id: number, head: JobHead, tools: HookTools, factories = hookFactories) {
     this.#id = id;
     this.#tools = tools;
-    for (const create of hookFactories) {
+    for (const create of factories) {
       const hook = create(head, id, tools);
       if (hook !== undefined) this.#hooks.push(hook);
     }
