@@ -28,6 +28,6 @@ test('a command that fails since somebody removes the work folder of the node ha
   const { run, workDir } = bench(t);
   const outcome = await run(command(`rm -r ${workDir}/*; cat "$SKEIN_PARAMS_FILE"`));
   assert.equal(outcome.error?.code, 'NODE_EXHAUSTED');
-  assert.match(outcome.error?.message ?? '', /work folder .* removed.*exit code 1$/);
+  assert.match(outcome.error?.message ?? '', /work directory was deleted.*exit code 1$/);
   assert.equal((await run(command('exit 3'))).error?.code, 'MODULE_EXIT');
 });

@@ -69,7 +69,7 @@ test('an output that is optional may be missing, and nothing else may be wrong w
       join(folder, 'taken'),
     ).then((files) => files.map(({ output }) => output));
   assert.deepEqual(await take('gone', 'empty', '*.log', 'there'), ['there']);
-  await assert.rejects(take('away'), /"away" .*leads out/);
+  await assert.rejects(take('away'), /"away" .*points outside/);
 });
 
 test('an output that nothing matches is told with what was probably meant', async (t) => {
