@@ -1,4 +1,7 @@
-/** Bundles that are blobs: given to pooled processes as a copy of the file, once, as long as there is room for them. */
+/**
+ * Bundles that are stored as blobs are copied once for pooled processes, and evicted when there are
+ * too many.
+ */
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -115,7 +118,7 @@ test('a half copied bundle is never left', async (t) => {
   );
 });
 
-// ── What is dropped ──────────────────────────────────────────────────────────────────────────────────────────────
+// ── Eviction ──
 
 function sent(used: readonly string[] = []): {
   readonly bundles: SentBundles;

@@ -1,4 +1,7 @@
-/** Goal: what a module leaves in the folders of its cache is there for the next one, and whatever goes wrong costs time only. */
+/**
+ * A dependency cache saved by one module is restored for the next, and a cache error never fails a
+ * module.
+ */
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -21,7 +24,7 @@ interface Kept {
 }
 
 interface Caching {
-  /** Executes a command with one cache. */
+  /** Runs a command that has one cache. */
   readonly run: (
     script: string,
     cache?: Partial<ExecutionCache>,

@@ -1,4 +1,6 @@
-/** Files of functions: paths before the function starts, a folder of its own to leave them in, and nothing left behind. */
+/**
+ * A function with files gets its input paths and a working directory, which is deleted afterwards.
+ */
 import assert from 'node:assert/strict';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -75,7 +77,7 @@ interface Lab extends TestBlobs, Bench {
     timeoutMs?: number,
   ) => Promise<Outcome>;
   readonly put: (path: string, bytes: string) => Promise<BlobFile>;
-  /** Folders of executions that are still there. */
+  /** Returns the execution directories that still exist. */
   readonly left: () => string[];
 }
 

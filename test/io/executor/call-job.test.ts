@@ -1,4 +1,4 @@
-/** Goal: the end of a function whose process the system killed is told in the words that its pipeline knows. */
+/** The error that a function reports after the OOM killer has hit one of its processes. */
 import assert from 'node:assert/strict';
 import test, { type TestContext } from 'node:test';
 import { CallJob, type JobHost } from '../../../src/io/executor/drivers/function/call-job.ts';
@@ -10,7 +10,7 @@ import { StopSignals } from '../../../src/io/executor/process/stop-signals.ts';
 import { SupervisorFolder } from '../../../src/io/executor/workdir/supervisor-directory.ts';
 import { temporaryFolder } from './harness.ts';
 
-/** Runs a function that had too little memory up to what `end` says of it. */
+/** Starts a job that is marked as OOM-killed, lets `end` finish it, and returns its result. */
 function starved(
   t: TestContext,
   head: Partial<CallHead>,

@@ -1,4 +1,7 @@
-/** Checkpoints on real processes: copied aside while a module runs, whole or not at all, and given to its next execution. */
+/**
+ * Checkpoints on real processes: they are copied atomically while a module runs, and restored for
+ * its next execution.
+ */
 import assert from 'node:assert/strict';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -20,9 +23,12 @@ const spec = { checkpoint: { folder: 'state/now', everyMs: 20 } };
 
 interface Lab extends TestBlobs, Bench {
   readonly kept: FilesRef[];
-  /** Does not exist. A module that waits for it gets as much time as its checkpoint takes. */
+  /**
+   * A path that does not exist at first. A module waits for it to give its checkpoint time to be
+   * taken.
+   */
   readonly gate: string;
-  /** @returns what it ends with, and a way to end it. */
+  /** Starts a command, and returns its outcome and a function that cancels it. */
   start(
     text: string,
     checkpoint?: readonly BlobFile[],
@@ -56,13 +62,13 @@ function pathOf({ store }: Lab, cid: BlobFile['cid']): string {
 
 const waits = ({ gate }: Lab): string => `while [ ! -e ${gate} ]; do sleep 0.02; done`;
 
-/** The module waits at the gate until this has come. */
+/** Releases the module that waits at the gate once `come` returns true. */
 async function openWhen(one: Lab, come: () => boolean, what: string): Promise<void> {
   assert.ok(await until(come), what);
   writeFileSync(one.gate, '');
 }
 
-/** Counts in its checkpoint, from where it is, up to `end`. */
+/** Returns a script that counts up to `end`, resuming from the number in its checkpoint. */
 const counting = (end: number): string => `
   cd "$SKEIN_CHECKPOINT_DIR"; n=$(cat n 2>/dev/null || echo 0); echo "from $n"
   while [ "$n" -lt ${end} ]; do n=$((n + 1)); echo $n > new; mv new n; sleep 0.01; done; echo "to $n"`;
@@ -75,7 +81,7 @@ test('what an execution had got is kept while it runs, and the next one goes on 
   assert.equal((await first.ended).error?.code, 'NODE_STOPPING');
   const [ref] = one.kept.slice(-1);
   assert.equal(ref?.kind, 'tree');
-  // `new` may have been there at that moment.
+  // The checkpoint may also contain the temporary file `new`.
   const files = await one.node.files(ref.cid);
   const counter = files.find(({ path }) => path === 'n');
   const reached = Number(readFileSync(pathOf(one, counter!.cid), 'utf8'));
@@ -100,7 +106,7 @@ test('nothing is kept while nothing changes, and half of a change never [full]',
   await openWhen(one, () => one.kept.length === 1, 'a checkpoint');
   await quiet.ended;
   assert.equal(one.kept.length, 1);
-  // `b` follows `a`: at no time it is ahead, or more than one behind.
+  // `b` is written after `a`, so it is never ahead and never more than one behind.
   const twins = one.start(
     'cd "$SKEIN_CHECKPOINT_DIR"; n=0; while :; do n=$((n + 1)); echo $n > t; mv t a; echo $n > t; mv t b; if [ $((n % 50)) = 0 ]; then sleep 0.1; fi; done',
   );
@@ -160,7 +166,7 @@ test('a checkpoint that cannot be stored does not end the module', async (t) => 
 
 test('a checkpoint that cannot be copied is told, once for each reason; the module goes on', async (t) => {
   const one = lab(t);
-  // Where the copies would go; before there is anything to copy.
+  // Block the path of the copies before there is anything to copy.
   const script =
     'for n in 1 2 3 4 5 6 7 8 9; do : > "$SKEIN_WORK_DIR/../../k1-$n"; done; echo x > "$SKEIN_CHECKPOINT_DIR/x"';
   const { ended } = one.start(`${script}; ${waits(one)}; sleep 0.2; echo done`);

@@ -1,4 +1,4 @@
-/** What one command makes of words that come at any moment, without a supervisor around it. */
+/** Tests CommandJob without a supervisor, with cancellations that arrive in every state. */
 import assert from 'node:assert/strict';
 import { existsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -119,10 +119,16 @@ test('a command that cannot be started ends once, also when it is cancelled at t
 });
 
 const MIB = 1024 * 1024;
-/** A process beside the shell that takes 200 MiB, and some 50 for itself, until it is killed. Goes on when it has them. */
+/**
+ * Starts a background process that holds 200 MiB, plus about 50 MiB of its own, until it is killed.
+ * The script continues once the memory is allocated.
+ */
 const hungry = `"${process.execPath}" -e 'globalThis.all = Buffer.alloc(${200 * MIB}, 1); fs.writeFileSync(String(process.pid), ""); setInterval(() => {}, 999)' & until [ -e $! ]; do sleep 0.1; done;`;
 
-/** Counts kills as the kernel does, where a command can touch `counter`. A command that waits for `looked` has been looked at. */
+/**
+ * Returns a MemoryWatch whose OOM count rises when a command creates `counter`. The script `looked`
+ * waits until the command has been sampled.
+ */
 function watched(t: TestContext): { watch: MemoryWatch; looked: string; counter: string } {
   const folder = temporaryFolder(t);
   const [look, counter] = [path.join(folder, 'look'), path.join(folder, 'kills')];
@@ -130,7 +136,7 @@ function watched(t: TestContext): { watch: MemoryWatch; looked: string; counter:
     writeFileSync(look, '');
     return existsSync(counter) ? 8 : 7;
   });
-  // The first look may have begun before.
+  // Wait for two samples, because the first may have started earlier.
   const looked = `for _ in 1 2; do rm -f ${look}; until [ -e ${look} ]; do sleep 0.05; done; done;`;
   return { watch, looked, counter };
 }

@@ -151,7 +151,7 @@ test('values that no environment holds reach the command, and its programs as fi
 
 test('what cannot be started is an outcome with a reason', async (t) => {
   const { run, executor, workDir } = bench(t);
-  // No shell has such a variable.
+  // This name is not a valid shell variable, so the value cannot be passed through a file.
   const tooBig = await run(command('true', { env: { 'A-B': 'x'.repeat(200_000) } }));
   assert.equal(tooBig.error?.code, 'MODULE_SPAWN');
   assert.match(tooBig.error?.message ?? '', /E2BIG/);

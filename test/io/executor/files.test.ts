@@ -1,4 +1,4 @@
-/** Files of modules on real processes: put into place, taken out, and everything that is no file to be given away. */
+/** Inputs and outputs on real processes, including files that must be refused as outputs. */
 import assert from 'node:assert/strict';
 import {
   appendFileSync,
@@ -244,7 +244,7 @@ test('when the supervisor is lost while files become blobs, the module has succe
   await started.promise;
   process.kill(one.executor.supervisorPid!, 'SIGKILL');
   while (one.executor.supervisorPid !== undefined) await setImmediate();
-  // The next module needs a new supervisor, which clears away what the old one left.
+  // The next module starts a new supervisor, which deletes the old one's directory.
   assert.equal((await one.execute('true')).ok, true);
   go.resolve();
   const ended = await outcome;
@@ -378,7 +378,7 @@ test('an empty file, one with holes, and names of any signs go out and in as the
     { inputs: inputs.map(({ variable }) => ({ variable, module: 0, output: 'a' })) },
     inputs,
   );
-  // The newline in a name makes two lines of it.
+  // The name that contains a newline counts as two lines.
   assert.equal(back.tail.replaceAll(' ', ''), `${names.length + 1}\n5242883\nend`);
 });
 
@@ -614,7 +614,7 @@ test('a file that its module may neither write nor read any more is kept as any 
   chmodSync(file, 0);
   const user = process.geteuid?.();
   if (user === 0) {
-    // The superuser needs no rights: somebody who does.
+    // Root bypasses permissions, so use an unprivileged user.
     for (const name of [
       one.folder,
       file,

@@ -1,4 +1,4 @@
-/** What the executor tests share: an executor on real processes, and executions made from a few words. */
+/** Helpers for the executor tests: an executor on real processes, and builders for executions. */
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -79,7 +79,7 @@ export function registered(name: string, options?: ExecutionOptions): Execution 
   return execution({ type: 'registered', function: name }, options);
 }
 
-/** @param source of an ES module. */
+/** @param source The text of an ES module. */
 export function bundled(source: string, name: string, options?: ExecutionOptions): Execution {
   const hash = createHash('sha256').update(source).digest('hex');
   return execution(
@@ -95,7 +95,7 @@ export interface Bench {
   readonly run: (execution: Execution) => Promise<Outcome>;
 }
 
-/** An executor that is stopped and whose folder is removed after the test. */
+/** Creates an executor that is stopped, and whose directory is deleted, after the test. */
 export function bench(t: TestContext, options: Partial<ExecutorInit> = {}): Bench {
   const workDir = options.workDir ?? temporaryFolder(t);
   const notes: Note[] = [];
@@ -127,7 +127,7 @@ export function runOn(executor: ProcessExecutor, execution: Execution): Promise<
   });
 }
 
-/** Living, not a zombie. */
+/** Whether a process exists and is not a zombie. */
 export function lives(pid: number): boolean {
   try {
     process.kill(pid, 0);
@@ -154,7 +154,7 @@ function readStat(pid: number): string {
   return readFileSync(`/proc/${pid}/stat`, 'latin1');
 }
 
-/** Whether nothing of an execution is left in the folder of a supervisor. */
+/** Whether a supervisor's directory holds no files of any execution. */
 export function onlyPipesIn(folder: string): boolean {
   return readdirSync(folder).every((name) => name === 'here' || name.startsWith('pipe'));
 }
@@ -162,7 +162,7 @@ export function onlyPipesIn(folder: string): boolean {
 export const hasLaunchers =
   launcherProgram() !== undefined && findPerl(process.env['PATH'] ?? '') !== undefined;
 
-/** Children of these processes that are launchers, or wait to become commands. */
+/** Returns the children of these processes that are launchers, or a launcher's pre-forked child. */
 export function launchersOf(...parents: readonly (number | undefined)[]): number[] {
   return readProcesses()
     .filter(({ ppid }) => parents.includes(ppid))
@@ -170,10 +170,7 @@ export function launchersOf(...parents: readonly (number | undefined)[]): number
     .filter((pid) => textOf(`/proc/${pid}/cmdline`) === `${LAUNCHER_NAME}\0`);
 }
 
-/**
- * Executes commands until so many launchers are ready for the next ones.
- * @returns the processes that wait to become commands.
- */
+/** Runs commands until `count` launchers are ready, and returns their pre-forked children. */
 export async function withLaunchers(executor: ProcessExecutor, count: number): Promise<number[]> {
   let waiting: number[] = [];
   const isSettled = (): boolean => {
@@ -187,7 +184,8 @@ export async function withLaunchers(executor: ProcessExecutor, count: number): P
   };
   for (let round = 0; round < 100 && (await until(isSettled)); round++) {
     if (waiting.length >= count) {
-      // Those that sleep have said that they are ready. The supervisor has read it when it refuses this.
+      // A sleeping child has sent `ready`. The supervisor has read those messages by the time it
+      // refuses this command.
       await runOn(executor, command('\0'));
       return waiting;
     }

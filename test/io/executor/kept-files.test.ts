@@ -1,4 +1,7 @@
-/** Goal: what one module leaves is for the next one what it was: modes, times, links, folders, holes, names. */
+/**
+ * Artifacts keep their permissions, timestamps, symlinks, directories, holes and names from one
+ * module to the next.
+ */
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -14,7 +17,10 @@ import { testBlobs } from '../../support/node-blobs.ts';
 import { bench, command } from './harness.ts';
 
 interface Chain {
-  /** Executes one command that leaves `pattern`, then one that finds that as $IN. @returns what the second prints. */
+  /**
+   * Runs a command that produces `pattern`, then one that receives it as $IN, and returns the
+   * second command's output.
+   */
   readonly handOn: (leave: string, pattern: string, use: string) => Promise<string>;
   readonly leave: (script: string, pattern: string) => Promise<Outcome>;
   readonly run: (execution: Execution) => Promise<Outcome>;

@@ -1,4 +1,7 @@
-/** Commands that a launcher starts: they find what those of the supervisor find, and all its promises hold for them. */
+/**
+ * A command started by a launcher gets the same environment and guarantees as one started by the
+ * supervisor.
+ */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -25,10 +28,10 @@ import {
 
 const skip = hasLaunchers ? false : 'needs Perl, and Linux on x64 or arm64';
 
-/** Fails unless a launcher has started the command. */
+/** A script prefix that fails unless a launcher started the command. */
 const LAUNCHED = `read -r parent < /proc/$PPID/comm; test "$parent" = ${LAUNCHER_NAME};`;
 
-/** Executes it when a launcher is ready for it. */
+/** Runs a command once a launcher is ready for it. */
 async function launched(lab: Bench, ...[text, options]: Parameters<typeof command>) {
   await withLaunchers(lab.executor, 1);
   return lab.run(command(text, options));
@@ -86,7 +89,7 @@ test('signals and exit codes are told apart', { skip }, async (t) => {
     ['kill -INT $$', 'ended by SIGINT', null],
     ['kill -KILL 0', 'ended by SIGKILL', null],
     ['kill -40 $$', 'exit code 168', 168],
-    // What ends before the command is not taken for it.
+    // An orphan that exits first must not be mistaken for the command.
     ['(sh -c "exit 7" &); sleep 0.1; exit 4', 'exit code 4', 4],
   ] as const) {
     const outcome = await launched(lab, `${LAUNCHED} ${script}`);
@@ -102,7 +105,7 @@ test('all that is printed arrives: little, much, and late', { skip }, async (t) 
   const much = await tailOf('head -c 1000000 /dev/zero | tr "\\0" z');
   const [, cut, rest] = /^\[(\d+) bytes cut\]\n(z+)$/.exec(much) ?? [];
   assert.equal(Number(cut) + Number(rest?.length), 1_000_000);
-  // It is waited for only a moment, in which a busy machine may not get to it.
+  // Late output is awaited only briefly, so a busy machine may miss it.
   const late = `echo a; (while test -e /proc/$$; do :; done; echo b) &`;
   let tail = await tailOf(late);
   for (let left = 10; tail === 'a\n' && left > 0; left -= 1) tail = await tailOf(late);
@@ -222,7 +225,7 @@ for (const victim of ['supervisor', 'launcher'])
     assert.ok(await until(() => pids().length === 3));
     process.kill((victim === 'launcher' ? pids()[2] : executor.supervisorPid)!, 'SIGKILL');
     assert.equal((await running).error?.code, 'SUPERVISOR_LOST');
-    // The daemon has neither mark nor group: only its launcher tells whose it is.
+    // The daemon has neither the mark nor the group, so only its launcher links it to the module.
     const [daemon = 0, ...others] = pids();
     t.after(() => void (lives(daemon) && process.kill(daemon, 'SIGKILL')));
     assert.deepEqual([...all, ...others].filter(lives), []);

@@ -1,4 +1,4 @@
-/** Goal: what a node runs out of is not held against the module. */
+/** A node's lack of resources does not count as a failure of the module. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { codeOfError, messageOfError } from '../../../src/io/executor/shared/node-condition.ts';

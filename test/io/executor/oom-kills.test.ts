@@ -1,4 +1,7 @@
-/** Where Linux counts the processes that it ends for want of memory differs by version, service and container. */
+/**
+ * The file in which Linux counts OOM kills depends on the kernel version, the service and the
+ * container.
+ */
 import { strict as assert } from 'node:assert';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';

@@ -1,4 +1,7 @@
-/** What an execution prints, in files: bounded, whole where it can be, readable while it is written. */
+/**
+ * An execution's log files are bounded, complete where possible, and readable while they are
+ * written.
+ */
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

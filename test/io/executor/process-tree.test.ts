@@ -1,4 +1,7 @@
-/** No process of a module outlives it, however it hides. Linux, where marks in the environment can be read. */
+/**
+ * No process outlives its module, however it detaches. These tests need Linux, where marks in the
+ * environment can be read.
+ */
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,7 +10,10 @@ import { bench, command, lives, temporaryFolder, until } from './harness.ts';
 
 const skip = process.platform === 'linux' ? false : 'needs /proc';
 
-/** Starts processes that write their pids into $PIDS, in every way to get away from a parent. */
+/**
+ * Starts processes that detach from their parent in every possible way, and writes their IDs to
+ * $PIDS.
+ */
 const escapes = `
   sleep 1000 & echo $! >> $PIDS
   setsid sleep 1000 & echo $! >> $PIDS

@@ -1,4 +1,4 @@
-/** What modules say of how far they are: the file behind SKEIN_PROGRESS, and functions. */
+/** Progress reports from the SKEIN_PROGRESS file and from functions. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';

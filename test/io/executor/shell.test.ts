@@ -1,4 +1,6 @@
-/** Commands behave as with `bash -c COMMAND`, but other users cannot read them in the list of processes. */
+/**
+ * Commands behave as with `bash -c COMMAND`, but other users cannot read them in the process list.
+ */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -24,7 +26,7 @@ function outcome(shell: Shell, args: readonly string[]) {
   return { status, signal, stdout, stderr: stderr.replace(/: (?:-c|eval): /g, ': ') };
 }
 
-/** @returns what came of it, after a comparison with the shell's own way. */
+/** Runs a command, asserts that plain `-c` gives the same result, and returns that result. */
 function compared(command: string) {
   const args = shellArguments(bash, command, folder);
   const found = outcome(bash, args);

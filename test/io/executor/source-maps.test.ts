@@ -1,4 +1,4 @@
-/** What a function throws names the lines of the file that it was written in, not those of its bundle. */
+/** The stack trace of a bundled function refers to lines of its source file, not of the bundle. */
 import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** What an execution printed is kept when it is stopped, however often it is told to stop. */
+/** The log of a cancelled execution is kept, however often the cancellation is repeated. */
 import assert from 'node:assert/strict';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

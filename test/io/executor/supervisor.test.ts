@@ -174,7 +174,7 @@ test(
       ),
     );
     assert.ok(await until(() => pidsIn(pids).length === 4));
-    // The modules first: they may end before the supervisor has heard of it.
+    // Signal the modules first, so that they may exit before the supervisor gets its signal.
     for (const pid of pidsIn(pids)) process.kill(pid, 'SIGTERM');
     process.kill(executor.supervisorPid ?? 0, 'SIGTERM');
     assert.equal((await plain).error?.code, 'NODE_STOPPING');
@@ -191,7 +191,7 @@ test(
   'a supervisor without descriptors sees and ends its modules all the same, and hands back what it cannot start',
   { skip },
   async (t) => {
-    // A launcher that is ready needs none.
+    // Disable launchers, because a ready one needs no new descriptors.
     const { run, executor } = bench(t, { maxLaunchers: 0 });
     await run(command('true'));
     const pids = pidFile(t);

@@ -1,4 +1,4 @@
-/** What a command left, on its way out of the work folder. */
+/** Collecting a command's outputs from its working directory. */
 import assert from 'node:assert/strict';
 import {
   mkdirSync,

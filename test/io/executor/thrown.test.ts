@@ -1,4 +1,4 @@
-/** Of a stack only what the user wrote is kept, whatever our own files are called. */
+/** Only the user's stack frames are kept, whatever Skein's own files are called. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import test from 'node:test';

@@ -86,7 +86,7 @@ test('only an abandoned folder serves again, and never its working directory', a
   const root = temporaryFolder(t);
   for (const isAbandoned of [true, false]) {
     const { path, work, inputs } = makeWorkFolder(join(root, `old-${isAbandoned}`), '{}');
-    // What is held open keeps its number to itself.
+    // Keep the directories open, so that their inode numbers cannot be reused.
     const held = [work, inputs].map((folder) => openSync(folder, 'r'));
     t.after(() => held.forEach((fd) => closeSync(fd)));
     removeWorkFolder(path, isAbandoned);
