@@ -1,4 +1,7 @@
-/** Goal: with two machines an answer means two disks, a slow second one costs at most E once, and three machines wait for nobody. */
+/**
+ * Goal: with two nodes, an acknowledged write is on two disks, and a slow standby costs one
+ * election timeout at most once. With three nodes there is no delay.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { memberId, nodeId, type MemberId } from '../../src/core/lib/ids.ts';
@@ -23,7 +26,7 @@ class Fixture {
   };
   readonly gate = new AckGate(this.raft as unknown as Raft, E);
 
-  /** An entry is committed, that is, on the leader's own disk, and somebody waits for it. */
+  /** Commits an entry on the leader's own disk, with a caller waiting for its acknowledgement. */
   commit(index: number, now: number): void {
     this.raft.commitIndex = index;
     this.gate.pass(index, now, () => this.released.push(index));

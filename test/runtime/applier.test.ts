@@ -1,4 +1,7 @@
-/** Goal: entries are applied in order and once; behind a large one they wait, and the loop goes on meanwhile. */
+/**
+ * Goal: entries are applied once and in order. Entries behind a large one wait, while the event
+ * loop keeps running.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { stateHash } from '../../src/core/cell/snapshot/snapshot.ts';
@@ -74,7 +77,7 @@ test('what stands behind a large Submit waits for it, over many turns', () => {
   ]);
   applier.commit(3);
   assert.deepEqual(log, ['1 genesis ok']);
-  // More is committed meanwhile: nothing overtakes.
+  // Entries committed in the meantime must not overtake the large one.
   applier.commit(4);
   assert.equal(applier.state.runs.size, 0);
   fake.pass();

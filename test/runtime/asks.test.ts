@@ -1,4 +1,7 @@
-/** Goal: an answer is given up when its holder is silent, not when it waits for the others of that holder. */
+/**
+ * Goal: a request times out when its holder is silent, but not while it waits behind the holder's
+ * other responses.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { nodeId, type Cid } from '../../src/core/lib/ids.ts';

@@ -1,4 +1,4 @@
-/** Results that wait for copies of their files: when they are sent, and what they then say. */
+/** Tests when results that wait for replication are sent, and what they contain. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { LEVEL } from '../../src/core/cell/spec/level.ts';
@@ -31,7 +31,7 @@ class Bench {
   readonly fake = new FakeContext();
   readonly asked: NodeId[] = [];
   readonly sent: ResultItem[] = [];
-  /** How often the leader was to be told that something waits. */
+  /** How often the `waits` hook was called. */
   waits = 0;
   readonly awaitingCopies: AwaitingCopies;
 
@@ -51,7 +51,7 @@ class Bench {
     });
   }
 
-  /** As the leader would hear it. @returns the last result. */
+  /** Returns the last result as the leader would decode it. */
   heard(): ResultItem {
     const message = decodeWork(
       encodeWork({ type: 'results', cell: cellName, id: 1, items: [this.sent.at(-1)!] }, LEVEL),
@@ -121,7 +121,7 @@ test('the leader hears of copies that take long, once for all of them, and not o
   quick.fake.pass(2 * COPY_TOLD_MS);
   assert.deepEqual([quick.sent.length, quick.waits], [1, 0]);
   const slow = new Bench(1, () => 'whole');
-  // Nobody answers.
+  // No node responds.
   slow.fake.context.defer = () => undefined;
   for (const fence of [7, 8]) slow.awaitingCopies.add({ ...item, fence }, 2);
   slow.fake.pass(COPY_TOLD_MS - 1);

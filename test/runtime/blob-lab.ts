@@ -1,4 +1,4 @@
-/** Nodes in virtual time that have blobs and want them. */
+/** A simulated cluster for testing blob transfers. */
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import type { Cid } from '../../src/core/lib/ids.ts';
@@ -20,7 +20,7 @@ export interface File {
   readonly manifest: Uint8Array | undefined;
 }
 
-/** Bytes that are different in each chunk. */
+/** Creates a file whose chunks all differ. */
 export function file(size: number): File {
   const bytes = new Uint8Array(size);
   for (let i = 0; i < size; i += 97) bytes[i] = (i * 31 + (i >>> 16)) & 255;
@@ -51,7 +51,7 @@ export class Lab extends Stage {
     node.incarnation?.process.run(() => node.runtime?.blobs.added(cid, bytes.byteLength));
   }
 
-  /** @returns what came of it, once something has. */
+  /** Starts a fetch, and returns an object that is updated with its outcome. */
   fetch(node: SimNode, cid: Cid): { ended: boolean; error: Error | undefined } {
     const fetch = { ended: false, error: undefined as Error | undefined };
     node.incarnation?.process.run(() =>
@@ -71,7 +71,7 @@ export class Lab extends Stage {
     assert.equal(node.blobs.parts.size, 0);
   }
 
-  /** As if `from` had said it. */
+  /** Sends a blob message on behalf of `from`. */
   say(from: SimNode, to: SimNode, message: BlobMessage): void {
     from.incarnation?.process.run(() => from.runtime?.context.sendBlob(to.id, message));
   }

@@ -1,4 +1,4 @@
-/** Files in the store that somebody wrote to, or that are damaged: compared before anybody is given them. */
+/** Tests that modified or corrupt files in the store are verified before they are used. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { SimNode } from '../../sim/sim-node.ts';
@@ -69,7 +69,7 @@ test('what is written while a file is compared, and behind what was read, is giv
   for (const writeMs of [0.5, 6, 8]) {
     for (const gapMs of [0.2, 3]) {
       lab.put(b, one);
-      // Touched, and as it was.
+      // Modify the file twice, which restores its content.
       b.blobs.write(one.cid, 5 * MIB);
       b.blobs.write(one.cid, 5 * MIB);
       const first = lab.fetch(b, one.cid);

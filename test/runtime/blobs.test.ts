@@ -1,4 +1,7 @@
-/** Blobs between simulated nodes: whole, from several at once, through cuts, kills, damage and full disks. */
+/**
+ * Tests blob transfers between simulated nodes, with several sources, partitions, crashes,
+ * corruption and full disks.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { isSkeinError } from '../../src/errors.ts';
@@ -245,7 +248,7 @@ test('what is being removed is no part of what is fetched again', () => {
   lab.put(a, one);
   lab.put(b, one);
   b.incarnation?.process.run(() => b.runtime?.blobs.remove(one.cid, () => undefined));
-  // Its removal takes a while: the disk still has it when the fetch begins.
+  // The removal is slow, so the file is still on disk when the fetch starts.
   const whole = b.blobs.whole.get(one.cid)!;
   lab.run(1);
   b.blobs.whole.set(one.cid, whole);
@@ -272,7 +275,7 @@ test('an answer that nobody waits for any more is not sent to its end', () => {
 test('what nobody waits for leaves the line to what somebody waits for, and goes on [full]', () => {
   const lab = new Lab('urgent', 2);
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
-  // Different bytes, or one would be the other.
+  // Use different sizes, or the files would be the same blob.
   const kept = Array.from({ length: 8 }, (_, i) => file(40 * MIB + i));
   for (const one of kept) lab.put(a, one);
   const urgent = file(16 * MIB);
@@ -290,7 +293,7 @@ test('what nobody waits for leaves the line to what somebody waits for, and goes
   const before = lab.sent(a);
   const fetch = lab.fetch(b, urgent.cid);
   lab.until('the one that is waited for', () => fetch.ended, 20_000, 1);
-  // 64 MiB of the others may have been asked for before.
+  // Up to 64 MiB of the background blobs may already have been requested.
   assert.ok(
     lab.sent(a) - before <= 64 * MIB + 2 * urgent.bytes.byteLength,
     `${(lab.sent(a) - before) / MIB} MiB were sent until then`,
@@ -302,7 +305,7 @@ test('what nobody waits for leaves the line to what somebody waits for, and goes
 test('a blob that is waited for does not stand behind a thousand that are not', () => {
   const lab = new Lab('queue', 2);
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
-  // Nobody has them: each of them keeps its place until it is given up.
+  // No node has these blobs, so each occupies a fetch slot until it times out.
   for (let i = 0; i < 200; i++)
     lab.say(a, b, {
       type: 'keep',
@@ -357,7 +360,8 @@ test('two that have lost the same small file do not hope for each other for ever
     const one = file(5000);
     for (const node of [a, b]) lab.put(node, one);
     for (const node of [a, b]) node.blobs.lose(one.cid);
-    // Each looks at what it has when it is asked for it, and fetches it then: the first hears its size from the second.
+    // Each node checks its copy on request and then refetches it. The first gets the size from the
+    // second.
     const ends: (Error | undefined)[] = [];
     const look = (node: SimNode): void =>
       node.incarnation?.process.run(() =>

@@ -1,4 +1,7 @@
-/** Goal: what one node keeps under a key is found by any other, as long as anybody who has it is there. */
+/**
+ * Goal: a cache saved on one node is found by any other, as long as one of its holders is
+ * reachable.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { NodeId } from '../../src/core/lib/ids.ts';
@@ -146,7 +149,7 @@ test('a node that hangs is not waited for longer than a second, and one whose fi
   assert.equal(lab.find(c, 'k'), 'nothing');
 });
 
-/** Finds one on another node. */
+/** A stub that finds a cache on another node. */
 class Finding extends Caches {
   found: SeenCache | undefined;
 

@@ -1,4 +1,7 @@
-/** Goal: what this node's disk holds of a cell is dropped as a whole and does not come back; a disk that recovers may lead again. */
+/**
+ * Goal: a cell's log is deleted completely and does not reappear, and a node whose disk recovers
+ * can lead again.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { SimDisk, type DiskFault, type DiskOperation } from '../../sim/ports/disk.ts';
@@ -45,7 +48,7 @@ class Fixture {
     assert.ok(this.host.leader !== undefined, 'a node alone leads its cell');
   }
 
-  /** Passes time with the ticks that the node's runtime gives. */
+  /** Advances time, ticking the host as the runtime would. */
   pass(ms: number): void {
     for (let at = 0; at < ms; at += 250) {
       this.fake.pass(250);

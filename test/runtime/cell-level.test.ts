@@ -1,4 +1,7 @@
-/** Goal: the log holds what all members understand; that rises when the last one is new, and older nodes are no members then. */
+/**
+ * Goal: the protocol level rises once all members are upgraded, and older nodes cannot become
+ * members afterwards.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { LEVEL } from '../../src/core/cell/spec/level.ts';
@@ -34,7 +37,7 @@ class Fixture {
     this.level = new CellLevel(this.fake.context, replica as unknown as Replica);
   }
 
-  /** Looks every quarter of a second for so long. @returns whether a raise was under way at the end. */
+  /** Calls `look` every 250 ms for `ms`. Returns whether the level was being raised at the end. */
   pass(ms: number): boolean {
     let raising = false;
     for (let at = 0; at <= ms; at += 250) {

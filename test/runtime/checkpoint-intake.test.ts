@@ -1,4 +1,7 @@
-/** Checkpoints are recorded when they outlive their node; what an execution had got when it ended, at once. */
+/**
+ * Tests that a checkpoint is recorded once it is replicated, or immediately when its execution
+ * ends.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { Command, FilesRef } from '../../src/core/cell/spec/types.ts';

@@ -1,4 +1,7 @@
-/** Goal: whoever follows the cluster hears of machines, leader, voters and queue; whoever follows runs hears of runs alone. */
+/**
+ * Goal: cluster subscribers receive node, leader, voter and queue events, and run subscribers
+ * receive only run events.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { nodeId } from '../../src/core/lib/ids.ts';

@@ -1,4 +1,7 @@
-/** Goal: over a slow line what can be compressed takes less of it, nothing else takes more, and nothing wrong is believed for that. */
+/**
+ * Goal: over a slow link, compressible data takes fewer bytes, other data takes no more, and
+ * invalid compressed data is rejected.
+ */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import test from 'node:test';
@@ -23,12 +26,16 @@ const SLOW = { network: { bytesPerMs: 10_000 } };
 
 interface Way {
   readonly ms: number;
-  /** Of all pieces, as they went. */
+  /** The total size of the pieces on the wire. */
   readonly bytes: number;
   readonly compressed: number;
 }
 
-/** One file from the first node to the second. @param compress which of the two can. @param slowness of the first one. */
+/**
+ * Transfers one file from the first node to the second.
+ * @param compress Which of the two nodes support compression.
+ * @param slowness How slowly the first node compresses.
+ */
 function way(
   name: string,
   one: File,
@@ -68,7 +75,7 @@ test('over a slow line what can be compressed takes less of it, and less time', 
   const plain = way('plain', one, [false, true]);
   assert.ok(plain.bytes >= one.bytes.byteLength);
   const { ms, bytes } = way('compressed', one);
-  // What is sent before the line is known, and what runs make of the rest.
+  // This allows for the data sent before the link speed is known, plus the compressed remainder.
   assert.ok(bytes <= 0.25 * one.bytes.byteLength, `${bytes} bytes`);
   assert.ok(ms < 0.35 * plain.ms, `${ms} ms instead of ${plain.ms}`);
 });
@@ -86,7 +93,7 @@ test('a large file that cannot be compressed is not tried again and again [full]
   way('in vain for long', fileOf(randomBytes(96 * MIB)), [true, true], {
     network: { bytesPerMs: 50_000 },
   });
-  // With each chunk anew they would be about fifty.
+  // Retrying for every chunk would take about fifty attempts.
   assert.ok(tries.callCount() >= 8 && tries.callCount() <= 16, `${tries.callCount()} tries`);
 });
 
@@ -136,7 +143,7 @@ test('with a node that cannot files come as they are, whichever of the two it is
 
 // ── Hostile pieces ─────────────────────────────────────────────────────────────────────────────────────────────────
 
-/** What a node sends in the place of each piece that it compressed. */
+/** Corruptions that a sender applies to each compressed piece. */
 const hostile: Readonly<Record<string, (piece: Piece & { rawBytes: number }) => Piece>> = {
   'other bytes': (piece) => ({ ...piece, bytes: piece.bytes.map((byte) => byte ^ 1) }),
   'no compressed bytes': (piece) => ({
@@ -175,11 +182,11 @@ for (const [what, change] of Object.entries(hostile)) {
   });
 }
 
-// ── The sender alone ───────────────────────────────────────────────────────────────────────────────────────────────
+// ── The sender in isolation ──
 
 const asker = nodeId('asker');
 
-/** A server of one file whose pieces are collected. */
+/** Creates a server for one file, and collects the pieces that it sends. */
 function serverOf(
   bytes: Uint8Array,
   bytesPerSecond: number,

@@ -1,4 +1,7 @@
-/** Copies between simulated nodes: asked for, kept, handed over, missed; and what a result waits for. */
+/**
+ * Tests replication between simulated nodes: copy requests, leaving nodes, lost copies and results
+ * that wait for copies.
+ */
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import test from 'node:test';
@@ -55,7 +58,10 @@ class Lab extends Stage {
     node.incarnation?.process.run(() => node.runtime?.blobs.added(cid, bytes.byteLength));
   }
 
-  /** `from` asks `to` to keep this. @returns what came of it, once something has. */
+  /**
+   * Sends a copy request from `from` to `to`, and returns an object that is updated with its
+   * outcome.
+   */
   ask(
     from: SimNode,
     to: SimNode,
@@ -93,7 +99,7 @@ class Lab extends Stage {
     return [...this.replica(this.leader).state.runs.values()].at(-1)!;
   }
 
-  /** Nodes that have all files of a module of the last run. */
+  /** Returns the nodes that have all files of a module of the last run. */
   having(module: number): SimNode[] {
     const refs = Object.values(this.lastRun.modules[module]!.outcome?.files ?? {});
     return refs.length === 0
@@ -223,7 +229,7 @@ test('while files are copied their node executes the next module, and people are
   const lab = new Lab('next', 3, 1);
   const { leader } = lab;
   const [one, other] = lab.others(leader);
-  // Nobody who can be reached has room for what these two make.
+  // No reachable node has space for the outputs of these two nodes.
   leader.blobs.bytesMax = 0;
   lab.cut(one!, other!);
   lab.submit(modulesOf(6, { kind: 'ok', durationMs: 3000 }, leaves()));
@@ -313,7 +319,7 @@ test('a node that leaves hands over what only it has, also of a run that has end
   lab.until('the end', () => lab.lastRun?.phase === 'succeeded', 20_000);
   const [keeper, other] = lab.having(0) as [SimNode, SimNode];
   const leaver = keeper === lab.leader ? other : keeper;
-  // The other holder is gone, and its disk with it.
+  // The other holder is lost, together with its disk.
   const lost = leaver === keeper ? other : keeper;
   for (const cid of lost.blobs.whole.keys()) lost.blobs.lose(cid);
   lab.crash(lost, 'power');
@@ -376,7 +382,7 @@ test('what all holders have lost though they live is made again as soon as they 
   lab.until('two holders', () => lab.lastRun?.modules[0]?.holders.length === 2);
   for (const { blobs } of lab.cluster.nodes) for (const cid of blobs.whole.keys()) blobs.lose(cid);
   lab.until('that it is claimed', () => lab.lastRun.modules[2]!.phase === 'claimed');
-  // Who takes it looks for it, then those that had it; nobody is waited for.
+  // The consumer searches for the file, then the former holders do. There is no grace period.
   lab.until('the end', () => lab.lastRun.phase === 'succeeded', 3 * FIND_TIMEOUT_MS);
   assert.deepEqual(
     lab.lastRun.modules.map(({ generation }) => generation),
@@ -437,7 +443,7 @@ test('what takes files of a node that is away is not handed to and fro meanwhile
   }
 });
 
-/** As after its time, or for want of room. */
+/** Removes blobs, as expiry or eviction would. */
 function evict(lab: Lab, nodes: readonly SimNode[]): void {
   let left = 0;
   for (const node of nodes) {

@@ -1,4 +1,4 @@
-/** What a worker tells until the leader has it. Results: see results.test.ts. */
+/** Tests what a worker resends until the leader has it. For results, see results.test.ts. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { cidOf } from '../../src/protocol/cid.ts';

@@ -1,4 +1,4 @@
-/** How much nodes say of themselves, which is what limits how many there can be. */
+/** Tests the rate of beacons, which limits the size of a cluster. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { nodeId, type CellId } from '../../src/core/lib/ids.ts';
@@ -34,7 +34,7 @@ class Fixture {
     heard: () => undefined,
   });
 
-  /** @param others that are known already. */
+  /** @param others The number of nodes that are already known. */
   constructor(others: number) {
     this.discovery.publish();
     const own = decodeBeacon(this.fake.published.pop()!);
@@ -44,7 +44,7 @@ class Fixture {
     }
   }
 
-  /** @returns how many beacons left within this time. */
+  /** Advances time, and returns the number of beacons published. */
   said(ms: number): number {
     this.fake.pass(ms);
     return this.fake.published.splice(0).length;

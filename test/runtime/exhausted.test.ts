@@ -23,7 +23,7 @@ function item(code: string, exitCode: number | null, tail: string): ResultItem {
   };
 }
 
-/** A module that was handed back so often. */
+/** Returns a state with a module that was requeued `times` times. */
 function after(times: number): CellState {
   const executions = Array.from({ length: times }, (_, i) => ({
     code: 'NODE_EXHAUSTED',

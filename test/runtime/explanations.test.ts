@@ -1,4 +1,7 @@
-/** Goal: any node says why a module is not running as the leader knows it, pauses and resumes, and says so when nobody leads. */
+/**
+ * Goal: any node can explain why a module is not running using the leader's view, can pause and
+ * resume, and reports a missing leader.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { drained } from '../../src/core/lib/slice.ts';
@@ -169,7 +172,7 @@ test('a held mutex and nodes that are full, drained and silent, as every node te
   };
   const now = await verdicts();
   assert.deepEqual([now[drained!.id], now[silent!.id]], ['drained', 'silent']);
-  // Its session has ended by then: gossip still tells of it.
+  // By then the node's session has ended, but gossip still lists it.
   cluster.run(60_000);
   const later = await verdicts();
   assert.ok(later[silent!.id] === undefined || later[silent!.id] === 'silent');

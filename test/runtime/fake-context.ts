@@ -26,13 +26,13 @@ export class FakeContext {
   readonly kernel = new Kernel();
   readonly process: Process;
   readonly sent: Sent[] = [];
-  /** Beacons. */
+  /** The published beacons. */
   readonly published: Uint8Array[] = [];
   readonly notes: Note[] = [];
   readonly connected = new Set<NodeId>();
-  /** Nodes whose process is there, whether it answers or not. */
+  /** Nodes whose process is listening, whether or not it responds. */
   readonly listening = new Set<NodeId>();
-  /** Of connected nodes with another version than this one. */
+  /** The protocol levels of connected nodes that run another version. */
   readonly levels = new Map<NodeId, number>();
   /** Whether messages count as queued until the test takes them, as on a slow link. */
   holdsMessages = false;
@@ -108,7 +108,7 @@ export class FakeContext {
     };
   }
 
-  /** Lets virtual time pass, and what was deferred happen. */
+  /** Advances virtual time and runs deferred callbacks. */
   pass(ms = 0): void {
     this.kernel.run(this.kernel.now + ms);
   }

@@ -1,4 +1,7 @@
-/** Many blobs for one purpose: so many at a time, each once, and nothing left wished for when one is missing or nobody wants them any more. */
+/**
+ * Tests that `fetchAll` limits concurrency, fetches each blob once, and leaves no request behind
+ * after a failure or cancellation.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { Cid } from '../../src/core/lib/ids.ts';
@@ -13,7 +16,7 @@ class Wanted implements Pick<Blobs, 'fetch'> {
   readonly taken: Cid[] = [];
   asked = 0;
   most = 0;
-  /** Here already: told of at once. */
+  /** Blobs that are already local, whose fetch completes synchronously. */
   readonly here = new Set<Cid>();
 
   fetch(cid: Cid, done: (error: Error | undefined, size: number) => void): () => void {

@@ -1,9 +1,9 @@
-/** Flows go on in the turn that calls them back, in the order in which callbacks would. */
+/** Tests that flows resume synchronously, in the same order as plain callbacks. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { attempt, run, wait, type Flow } from '../../src/runtime/flow.ts';
 
-/** Steps that end when the test says so. */
+/** Creates steps that complete when the test calls `next`. */
 function queue(): { readonly step: (name: string) => Flow<string>; readonly next: () => void } {
   const waiting: (() => void)[] = [];
   return {

@@ -1,4 +1,7 @@
-/** Goal: a request finds whoever leads, is asked again until it is answered or its time is up, and takes answers from nobody else. */
+/**
+ * Goal: a request reaches the leader, is retried until it is answered or times out, and ignores
+ * responses from other nodes.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { decode, encode } from 'cborg';
@@ -30,7 +33,7 @@ class Fixture {
   hint = noHint;
   leader: Leader | undefined;
   answer: Json | SkeinError | undefined;
-  /** Of the state that answers come from. */
+  /** The log index of the state that responses come from. */
   index = 1;
   readonly floor = new ReadFloor();
   readonly done: unknown[] = [];
@@ -75,7 +78,7 @@ class Fixture {
       );
   }
 
-  /** Takes what is queued once a second. */
+  /** Drains the send queue once a second. */
   overSlowLink<T extends WorkMessage['type']>(
     type: T,
     seconds: number,
@@ -136,7 +139,7 @@ test('a write goes to the leader, on to the next one, and is answered once by on
     fixture.take('forward').map(({ to }) => to),
     [two],
   );
-  fixture.reply(one, id, answerOk); // the first leader after all: it was asked, and the key makes it one run
+  fixture.reply(one, id, answerOk); // The first leader replies after all. It was asked, and the request key makes it the same run.
   fixture.reply(two, id, answerOk);
   assert.deepEqual(fixture.done, [answerOk]);
 });
@@ -295,7 +298,7 @@ test('on the leader itself a refusal is told, and a lost office means to ask aga
   );
 });
 
-/** Together over the limit of a log entry. */
+/** Six modules that together exceed the size limit of a log entry. */
 const sixLarge = Array.from({ length: 6 }, (_, index) =>
   module(`m${index}`, [], { action: { type: 'run', command: String(index).repeat(60_000) } }),
 );
@@ -353,7 +356,7 @@ test('what a later version appended to a large submit does not come into the log
   } as unknown as Leader;
   const bytes = encodeSpec(large);
   const known = decode(bytes) as unknown[];
-  // Fields that this specification does not have.
+  // Placeholders for the fields that this specification omits.
   const absent = Array.from(
     { length: 7 + Object.keys(runRest.fields).length - known.length },
     () => null,
@@ -381,14 +384,14 @@ test('a large submit is looked through in many turns while not all members know 
     command: (list: readonly Command[]) => void commands.push(...list),
   } as unknown as Leader;
   const large = spec(Array.from({ length: 10_000 }, (_, index) => module(`m${index}`)));
-  // Encoded before, so that nothing else takes turns.
+  // Encode in advance, so that only the code under test uses extra turns.
   encodeSpec(large);
   fixture.node = nodeId('self');
   fixture.gateway.submit(large, 'key', 30_000, () => undefined);
   assert.equal(commands.length, 0);
   fixture.fake.pass();
   assert.equal(commands[0]?.type, 'submitPart');
-  // The same for a leader that is older.
+  // The same applies to an older leader.
   fixture.node = two;
   fixture.fake.levels.set(two, 0);
   fixture.gateway.submit(large, 'other', 30_000, () => undefined);
@@ -591,7 +594,7 @@ test('queries: answers as JSON; what a peer may get wrong is refused', () => {
   );
   assert.equal(code(ask('run', 'nothing')), 'RUN_NOT_FOUND');
   assert.equal(code(ask('run', null)), 'RUN_NOT_FOUND');
-  // So many that two ids begin with the same sign.
+  // Submit enough runs that two IDs start with the same character.
   const ids = Array.from(
     { length: 40 },
     () => cell.state.runs.get(cell.submit([module('one')]))!.shortId,

@@ -1,4 +1,7 @@
-/** Room and sweeps between simulated nodes: what goes, what stays, and what is refused. */
+/**
+ * Tests disk quotas and sweeps on simulated nodes: what is removed, what is kept and what is
+ * rejected.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { isSkeinError } from '../../src/errors.ts';
@@ -19,7 +22,7 @@ test('a full disk takes a blob after all when others can go', () => {
   lab.put(a, one);
   lab.put(b, old);
   lab.run(RECENT_MS + 1000);
-  // It says that it has room, and has none: the limit of a user does not show.
+  // The disk reports free space but has none, as with a per-user quota.
   b.blobs.bytesMax = 16 * MIB;
   const fetch = lab.fetch(b, one.cid);
   lab.until('the blob', () => fetch.ended, 20_000, 1);
@@ -46,7 +49,7 @@ test('a blob that is beyond the room is refused before any of it is sent, and no
   );
   assert.ok(lab.sent(a) < 1000, 'its manifest at most');
   assert.ok(b.blobs.whole.has(old.cid));
-  // What fits when the old one goes is fetched.
+  // A blob that fits once the old one is evicted is fetched.
   const smaller = file(20 * MIB);
   lab.put(a, smaller);
   const second = lab.fetch(b, smaller.cid);
@@ -110,7 +113,7 @@ test('files stay where a clock is a month ahead, from its start or since it was 
   lab.cluster.setWallClock(set, MONTH_MS);
   lab.run(2 * SWEEP_EVERY_MS + 5000);
   for (const node of nodes) assert.ok(node.blobs.whole.has(one.cid), node.name);
-  // Now the whole cluster is mended: what was used before is as old as it is.
+  // Now correct all clocks. Blobs used earlier must keep their real age.
   lab.cluster.setWallClock(all, MONTH_MS);
   lab.run(2 * SWEEP_EVERY_MS + 5000);
   for (const node of nodes) assert.ok(node.blobs.whole.has(one.cid), node.name);
@@ -151,7 +154,7 @@ test('an hour of work on full disks: what a live run needs stays, though nobody 
     }));
     const other = lab.submit(modules);
     lab.until('another run', () => runOf(other)?.phase === 'succeeded', 20_000, 10);
-    // From here on something has to go for all that comes.
+    // From here on, every new blob requires an eviction.
     for (const { blobs } of lab.cluster.nodes)
       if (round === 14) blobs.bytesTold = Math.round(1.4 * blobs.bytes);
     most = Math.max(most, ...lab.cluster.nodes.map(({ blobs }) => blobs.bytes));

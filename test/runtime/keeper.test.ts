@@ -1,4 +1,7 @@
-/** Keeping copies for others: what one has asked for, another may want sooner, or read. */
+/**
+ * Tests storing copies for other nodes, when a second request for the same blob is more urgent or
+ * needs verification.
+ */
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import test from 'node:test';
@@ -25,7 +28,7 @@ class Bench {
   readonly verified: Cid[] = [];
   isHere = false;
   list: Cid[] = [];
-  /** Wishes that were taken back. */
+  /** The number of cancelled fetches. */
   taken = 0;
   readonly keeper: Keeper;
 

@@ -1,4 +1,7 @@
-/** Goal: who asks for a run again gets it, whatever version made it, and who asks for another one does not. */
+/**
+ * Goal: repeating a request returns the same run, whichever version created it, and reusing its key
+ * for a different run fails.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { RunRecord } from '../../src/core/cell/state/state.ts';

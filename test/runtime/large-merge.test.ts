@@ -1,4 +1,7 @@
-/** Goal: a merge chunk of any valid size reaches the log in step with the commit, and a blocked merge says why, once. */
+/**
+ * Goal: a merge chunk of any valid size is appended at the pace of commits, and a blocked merge
+ * logs its reason once.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { MERGE_CHUNK_BYTES_MAX } from '../../src/core/cell/spec/limits.ts';

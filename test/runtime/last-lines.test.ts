@@ -1,4 +1,4 @@
-/** The end of a log: the last lines of what was printed so far, whatever ran it, without reading the rest. */
+/** Tests that the last lines of a log are found across executions without reading the rest. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
@@ -15,16 +15,16 @@ import { FakeContext } from './fake-context.ts';
 interface Printed {
   readonly state: ExecutionLog['state'];
   readonly text: string;
-  /** Bytes of the middle that are gone. */
+  /** The number of bytes truncated from the middle. */
   readonly cut: number;
 }
 
-/** A module that was executed several times, read from a node that has nothing of it in memory. */
+/** A module with several executions, read from a node that has none of its log in memory. */
 class Lab {
   bytesRead = 0;
   readonly #printed: readonly Printed[];
   readonly #bytes: readonly Buffer[];
-  /** As blobs. */
+  /** The logs as stored blobs. */
   readonly #stored: readonly Buffer[];
 
   constructor(printed: readonly Printed[]) {
@@ -101,7 +101,7 @@ class Lab {
     };
   }
 
-  /** As a node that executes it answers: a piece may be shorter than it could be. */
+  /** Responds like the node running the module, which may return a short piece. */
   readonly #ask = (
     _node: unknown,
     fence: number,
@@ -164,7 +164,7 @@ test('the last lines are those at the end of all lines, over all executions; fro
   );
 });
 
-/** Lines of each execution, ended or not. */
+/** Returns the lines of each execution, with or without a final newline. */
 function linesOf(events: readonly LogEvent[]): string[] {
   const byFence = new Map<number, string>();
   for (const event of events)
@@ -194,7 +194,7 @@ for (const state of ['ended', 'running'] as const)
       const before = { fence: output.fence, offset: output.offset };
       assert.equal(textOf(lab.read({ tail: 2, before })), text.slice(-500, -300));
       if (cut === 0) return;
-      // Up to the mark, and from there on what stands before it.
+      // Read up to the truncation marker, and then the lines before it.
       const end = (text.length - cut) / 2;
       const atMark = { fence: 1, offset: end + cut + 100 };
       const [, mark] = lab.read({ tail: 2, before: atMark }) as Extract<

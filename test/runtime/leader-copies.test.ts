@@ -1,4 +1,7 @@
-/** The leader's care for copies: whom it asks, what it makes of late answers, and when it leaves off. */
+/**
+ * Tests the leader's replication of artifacts: which nodes it asks, how it handles late responses,
+ * and when it stops.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { nodeId, type Cid, type NodeId, type RunNumber } from '../../src/core/lib/ids.ts';
@@ -72,7 +75,7 @@ class Bench {
     this.copies.nodeWent(nodeId(node));
   }
 
-  /** Questions of this time. */
+  /** Advances time, and returns the copy requests made meanwhile. */
   during(ms: number): CopyRequest[] {
     this.asked.length = 0;
     this.fake.pass(ms);
@@ -93,7 +96,8 @@ test('what goes with a node that has left is not asked for for ever, and nothing
   const urgent = bench.during(1000);
   assert.ok(urgent.length > 0 && urgent.every((request) => request.urgent && request.node !== 'a'));
   for (const { done } of urgent) done('full');
-  // Nobody can take it. It is let go all the same, and asks once more, as it does until it is told so.
+  // No node can store the files. The node is released anyway, and repeats its request until it
+  // learns that.
   bench.goes('a');
   bench.copies.handOver(nodeId('a'));
   bench.fake.pass(LEAVING_KNOWN_MS + 1000);
@@ -170,7 +174,7 @@ test('who has said that it has them is on its way into the log: nobody else is a
     bench.proposed.map(({ type }) => type),
     ['holders'],
   );
-  // The proposal was lost: it is asked again, as any other.
+  // The proposal was lost, so the node is asked again like any other.
   const [again] = bench.during(2000);
   again!.done('whole');
   bench.fake.pass(1000);
@@ -181,7 +185,7 @@ test('who has said that it has them is on its way into the log: nobody else is a
 
 const cached = [module('m', [], { ...leaves, cache: true })];
 
-/** A run whose only module is answered from the cache. */
+/** Submits a run whose only module reuses a cached result. */
 function reuse(bench: Bench): RunNumber {
   const run = bench.cell.submit(cached);
   const [session] = bench.cell.state.sessions.keys();
@@ -296,7 +300,7 @@ test('a holder that is connected and does not say that it has them is none any m
   bench.fake.connected.add(nodeId('a'));
   assert.deepEqual(silent(COPY_REST_MS + 1000), ['a false']);
   for (const command of bench.proposed.splice(0)) bench.cell.apply(command);
-  // Who finds them there has them, too.
+  // A node that fetches the files from that holder becomes a holder too.
   for (const { done } of others) done('whole');
   bench.fake.pass(1000);
   for (const command of bench.proposed.splice(0)) bench.cell.apply(command);

@@ -1,4 +1,7 @@
-/** Goal: a large run does not keep a leader from its other duties: it is looked at a slice each turn, and what else is ready goes on meanwhile. */
+/**
+ * Goal: a large run does not block the leader. It is planned one slice per turn, while other ready
+ * work continues.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { nodeId } from '../../src/core/lib/ids.ts';
@@ -59,7 +62,7 @@ test('a small run is claimed before a large one that came first is looked at to 
     if (delayMs === 0) turns++;
     return counted(delayMs, callback);
   };
-  // The lease is away for a moment in the middle: the tick takes the work up again.
+  // The lease is briefly lost partway through, and the tick resumes the work.
   mayPlan = false;
   fake.pass(300);
   assert.equal(claims.length, 0);
@@ -71,7 +74,7 @@ test('a small run is claimed before a large one that came first is looked at to 
     [[small], [large, large]],
   );
   assert.ok(turns >= 4, `${turns} turns`);
-  // The longest way to go first, whenever it was looked at.
+  // The longest remaining path goes first, regardless of which slice examined it.
   const spec = cell.state.runs.get(large)!.spec.modules;
   const sum = (start: number): number =>
     spec.reduce((total, { durationMs }, i) => (i % 100 === start ? total + durationMs : total), 0);

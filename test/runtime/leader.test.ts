@@ -1,4 +1,7 @@
-/** Goal: the leader's duties toward workers: what was lost is said again, what must not run is stopped, silence is told from its own sleep. */
+/**
+ * Goal: the leader resends lost messages, stops executions that must not run, and does not mistake
+ * its own pause for silent workers.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { nodeId, type Cid, type Fence, type SessionId } from '../../src/core/lib/ids.ts';
@@ -106,7 +109,7 @@ class Fixture {
   }
 }
 
-/** One module, claimed by the node `one`. */
+/** Sets up one module, claimed by the node `one`. */
 function claimed(sketch: ModuleSketch = {}): { fixture: Fixture; claim: RunningClaim } {
   const fixture = new Fixture();
   fixture.leader.sessions.get(fixture.sessions[1])!.slots = 0;
@@ -186,7 +189,7 @@ test('a claim that was refused is planned again at once, elsewhere', () => {
   fixture.commit = (command, done) => void held.push({ command, done });
   fixture.submit({});
   fixture.fake.pass();
-  // Committed before the claim, and heard of before it.
+  // The drain is committed and applied before the claim.
   fixture.cell.apply({ type: 'nodeDrain', node: one, on: true });
   fixture.leader.applied(fixture.cell.index, fixture.cell.events);
   fixture.fake.pass();
@@ -348,7 +351,7 @@ test('a node whose function computes keeps its session and its modules while its
   assert.equal(fixture.leader.planning.plannable().length, 1);
   fake.pass(2 * sessionTtlMs);
   assert.equal(lost(), 0);
-  // Its process is killed, or the machine gone.
+  // The node's process is killed, or its host is gone.
   fake.listening.delete(one);
   fake.pass(3000);
   assert.equal(lost(), 1);
@@ -403,7 +406,7 @@ test('a claim with a limit is told to stop until its node answers, and only then
     fixture.take('stop').map(({ message }) => message.fences),
     [[claim.fence]],
   );
-  // The Stop is lost, or its Assign was: the node names the claim, or nothing.
+  // Either the stop or the assignment was lost, so the node reports the claim or nothing.
   for (const running of [[claim], []]) {
     fixture.keepalive(fixture.sessions[0], running);
     assert.deepEqual(

@@ -1,4 +1,4 @@
-/** Goal: a line is measured while it has something to carry, and by nothing else. */
+/** Goal: a link's speed is measured only while it has a backlog. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { LINE_KNOWN_MS } from '../../src/runtime/blobs/limits.ts';
@@ -6,7 +6,9 @@ import { LineRate } from '../../src/runtime/blobs/transfer/line-rate.ts';
 
 const KIB = 1024;
 
-/** A line of so many KiB a ms into which more is put whenever less than `aheadKib` stands before it. */
+/**
+ * Simulates a link of `kibPerMs` whose queue is refilled whenever it holds less than `aheadKib`.
+ */
 function carried(kibPerMs: number, aheadKib: number, lookEveryMs: number): LineRate {
   const line = new LineRate();
   let queued = 0;

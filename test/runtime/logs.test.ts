@@ -1,4 +1,7 @@
-/** Logs between simulated nodes: live through another node, by place, past cuts and deaths, and from what is stored. */
+/**
+ * Tests log streaming between simulated nodes: live through another node, by offset, across
+ * partitions and crashes, and from storage.
+ */
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import test from 'node:test';
@@ -17,7 +20,7 @@ import type { SimNode } from '../../sim/sim-node.ts';
 import { modulesOf, Stage } from '../../sim/runner/stage.ts';
 import { FakeContext } from './fake-context.ts';
 
-// ── Places ───────────────────────────────────────────────────────────────────────────────────────────────────────
+// ── Offsets ──
 
 test('a stored log is read from any place of what was printed: what was cut out is one mark, the rest is there once', () => {
   fc.assert(
@@ -137,7 +140,7 @@ test('a stored log whose beginning was cut in the middle of a character is read 
 
 // ── Between nodes ────────────────────────────────────────────────────────────────────────────────────────────────
 
-/** A reader at one node that takes every event at once, or when it is told to. */
+/** A reader on one node that consumes events either immediately or on demand. */
 class Reader {
   readonly events: LogEvent[] = [];
   ended = false;
@@ -169,7 +172,10 @@ class Reader {
     );
   }
 
-  /** What each execution printed, as the reader heard it; every place once, in order. */
+  /**
+   * Returns each execution's output as received, checking that every offset arrived once and in
+   * order.
+   */
   texts(): string[] {
     const texts: string[] = [];
     let expected = 0;
@@ -204,7 +210,10 @@ class Lab extends Stage {
     node.incarnation?.process.run(() => node.runtime && action(node.runtime));
   }
 
-  /** @returns a node that executes a module, not the leader; `module` is that. */
+  /**
+   * Submits a run, and returns a non-leader node that is running a module. `module` is set to that
+   * module.
+   */
   begin(behaviour: Behaviour): SimNode {
     this.submit(modulesOf(4 * this.cluster.nodes.length, behaviour));
     const { leader } = this;

@@ -1,4 +1,7 @@
-/** Copies that the log does not count: logs, checkpoints, what came with a run. Who is asked, when again, and how many at a time. */
+/**
+ * Tests the replication of logs, checkpoints and submitted files: target nodes, retries and
+ * concurrency.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { inputsHashOf } from '../../src/core/cell/state/inputs.ts';
@@ -23,10 +26,10 @@ class Bench {
   readonly cell = new TestCell();
   readonly fake = new FakeContext({ self: 'leader' });
   readonly asked: CopyRequest[] = [];
-  /** Questions that nobody has answered yet. */
+  /** The number of unanswered requests. */
   open = 0;
   mostOpen = 0;
-  /** What becomes of a question. */
+  /** Decides the outcome of a request. */
   end: (request: CopyRequest) => CopyEnd = () => 'whole';
   readonly loose: LooseCopies;
 
@@ -126,7 +129,7 @@ test('many logs: a few at a time, and all of them', () => {
   assert.deepEqual(bench.told(20_000), [], 'a leader that is none any more');
 });
 
-/** One that is executed on a, and has got so far. */
+/** Sets up a module that is running on node a and can record checkpoints. */
 function checkpointed(bench: Bench): { run: RunNumber; keep: (digit: number) => void } {
   const { cell } = bench;
   const session = cell.open('a');

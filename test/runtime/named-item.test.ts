@@ -1,4 +1,4 @@
-/** Goal: whoever reads that an item of a list failed knows which file or value that was. */
+/** Goal: the error of a failed `foreach` item names its file or value. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { Json } from '../../src/core/cell/spec/types.ts';

@@ -1,4 +1,4 @@
-/** Which blobs the runs of a cell refer to, as nodes ask for it. */
+/** Tests the `blobNeeds` query, which reports the blobs that a cell's runs refer to. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
@@ -24,7 +24,7 @@ const tree = 'tree' as Cid;
 const file = 'file' as Cid;
 const other = 'other' as Cid;
 
-/** Where the log's time never leapt. */
+/** Returns a clock whose log time has never jumped. */
 function clockOf({ now }: CellState): NeedsClock {
   return { now, ageOf: (finishedAt) => now - finishedAt, leaptMs: 0 };
 }
@@ -71,7 +71,7 @@ test('live, then ended, then retired', () => {
     tree: { live: false, finishedAt, tree: true },
     file: { live: false, finishedAt, tree: false },
   });
-  // Another run that lives refers to one of them.
+  // Another unfinished run refers to one of the blobs.
   const second = cell.submit([source, module('b')]);
   cell.result(
     second,
@@ -117,7 +117,7 @@ test('what the modules of a removed run left is nobody’s, unless another run h
   assert.deepEqual(remove(second), { tree: true, file: true, other: true });
 });
 
-/** Through all modules of all runs. */
+/** A slow reference implementation that scans all modules of all runs. */
 function slowNeeds(state: CellState): Map<Cid, Need> {
   const needs = new Map<Cid, Need>();
   for (const run of state.runs.values()) {

@@ -1,4 +1,4 @@
-/** For tests of a leader that have no blobs: no node can be asked for its inventory. */
+/** A stub for leader tests without blobs, in which no node answers inventory requests. */
 import { wait } from '../../src/runtime/flow.ts';
 import type { LeaderHooks } from '../../src/runtime/leader/leader.ts';
 

@@ -1,4 +1,7 @@
-/** Goal: the promises of a node's API are kept or broken with a code that says why, on every node and whatever happens meanwhile. */
+/**
+ * Goal: on every node, and despite failures, each API call either resolves or rejects with a
+ * meaningful error code.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { leaderOf, steadyCluster } from '../../sim/scenarios/steady.ts';
@@ -19,7 +22,7 @@ function takes(ms: number): RunSpec {
   return spec([module('one', [], { action: { type: 'run', command: `ok ${ms}` } })]);
 }
 
-/** Until a new cell knows what all of its members understand. */
+/** The time that a new cell needs to raise its protocol level. */
 const LEVEL_MS = 15_000;
 
 const code = (expected: string) => (error: { code?: string }) => error.code === expected;

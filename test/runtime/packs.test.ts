@@ -1,4 +1,6 @@
-/** Many small blobs between simulated nodes come in packs; what does not come so comes alone. */
+/**
+ * Tests that many small blobs are transferred in packs, with individual fetches as the fallback.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { nodeId, type Cid } from '../../src/core/lib/ids.ts';
@@ -21,7 +23,7 @@ const COUNT = 600;
 
 class PackLab extends Lab {
   readonly files: readonly File[];
-  /** What `wanter` says to others, by type. */
+  /** The number of messages that `wanter` sent, by type. */
   readonly said = new Map<BlobMessage['type'], number>();
   readonly wanter: SimNode;
 
@@ -67,7 +69,7 @@ class PackLab extends Lab {
 test('small files come in packs, a tenth of the questions', () => {
   const lab = new PackLab('packs');
   lab.assertAll(lab.fetchAll(), 20_000);
-  // The first ones go alone, until somebody has given something.
+  // The first blobs are fetched individually, until a source is known.
   assert.ok((lab.said.get('wantPack') ?? 0) > 0);
   assert.ok((lab.said.get('want') ?? 0) < COUNT / 4, JSON.stringify([...lab.said]));
 });
@@ -77,7 +79,7 @@ test('what is not there, too large or damaged comes from others, or alone', () =
   const [a] = lab.cluster.nodes as [SimNode];
   for (const [i, { cid }] of lab.files.entries()) {
     if (i % 20 === 3) a.blobs.flip(cid, 5);
-    // Its node has not noticed.
+    // The holder has not noticed the loss.
     if (i % 20 === 5) a.blobs.lose(cid);
   }
   lab.assertAll(lab.fetchAll(), 60_000);
@@ -182,7 +184,7 @@ test('whoever asks for many packs or manifests has one of them in memory', () =>
         done(undefined, new Uint8Array(MIB));
       },
     } as never,
-    // Nothing leaves after the first piece.
+    // Nothing is sent after the first piece.
     rate: new RateLimit(1),
     send: (_to, message) => message.type === 'piece' && sent.push(message) > 0,
     size: (_cid, chunk) => (chunk === 0 && packs ? PACK_FILE_BYTES_MAX : BLOB_BYTES_MAX),

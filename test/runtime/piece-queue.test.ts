@@ -1,4 +1,6 @@
-/** Goal: pieces are taken in their order, all of them, and of those that are compressed no more than a piece a turn. */
+/**
+ * Goal: all pieces are processed in order, and at most one piece's worth is decompressed per turn.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import fc from 'fast-check';

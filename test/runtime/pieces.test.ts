@@ -1,4 +1,7 @@
-/** Goal: the small parts of a node keep their promises at the edges: what is late, doubled, out of order or too much. */
+/**
+ * Goal: the node's small components handle input that is late, duplicated, out of order or too
+ * large.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { RunId } from '../../src/core/lib/ids.ts';
@@ -109,7 +112,7 @@ test('SpecCache: unfinished ones are bounded, and so are claims of size', () => 
   assert.equal(cache.get(20), undefined);
 });
 
-/** A machine whose clocks are set by hand. */
+/** Creates clocks that the test sets manually. */
 function clocks(wall: number): Clock & { wallMs: number; nowMs: number } {
   return {
     wallMs: wall,
@@ -167,7 +170,7 @@ test('LogClock: a wall clock that was set is followed while nothing waits, forwa
   machine.wallMs -= 1000;
   clock.wallSet();
   let last = 20_000 * DAY_MS;
-  /** @returns by how much the time of the log went on. */
+  /** Advances the clocks, and returns how far log time moved. */
   const pass = (ms: number, idle: boolean): number => {
     machine.nowMs += ms;
     machine.wallMs += ms;

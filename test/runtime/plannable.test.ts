@@ -1,4 +1,7 @@
-/** Goal: of nodes that are as good the leader's own gets the work, since nothing has to travel; a quieter node goes before it. */
+/**
+ * Goal: among equal nodes the leader gets the work, since that needs no messages, but a less loaded
+ * node is preferred.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { nodeId } from '../../src/core/lib/ids.ts';
@@ -7,7 +10,7 @@ import { LeaderSessions } from '../../src/runtime/leader/leader-sessions.ts';
 import { plannable } from '../../src/runtime/leader/plannable.ts';
 import { module, TestCell } from '../core/cell/cells.ts';
 
-/** Where the first of two modules goes. */
+/** Returns the node that gets the first of two modules. */
 function first(loads: Readonly<Record<string, number>>, self: string, busy = ''): string {
   const cell = new TestCell();
   const sessions = new LeaderSessions();

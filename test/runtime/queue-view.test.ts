@@ -1,4 +1,7 @@
-/** Goal: the view of the queue counts what is there, and names what is paused, what waits longest and who holds what. */
+/**
+ * Goal: the queue view has correct counts, and lists paused runs, the longest-waiting module and
+ * the holders of limits.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { nodeId } from '../../src/core/lib/ids.ts';

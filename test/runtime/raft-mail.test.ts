@@ -1,4 +1,4 @@
-/** Which Raft messages leave when a turn is over, and which wait to leave together. */
+/** Tests which Raft messages are sent at the end of a turn, and which are delayed for batching. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { CellEvent } from '../../src/core/cell/spec/types.ts';
@@ -34,11 +34,11 @@ const claimed: CellEvent = {
 const final: CellEvent = { type: 'runFinal', ...ofRun, phase: 'succeeded' };
 const timeoutNow: RaftMessage = { type: 'timeoutNow', term: 1, lastIndex: 1, lastTerm: 1 };
 
-/** A leader with the followers a and b, as its mail sees it. */
+/** A leader with the followers a and b, as `RaftMail` sees it. */
 class Leader {
   readonly fake = new FakeContext();
   readonly mail: RaftMail;
-  /** Longest that an Append waits. */
+  /** The maximum delay of an append. */
   readonly waitMs = Math.min(20, this.fake.context.timing.heartbeatMs / 5);
   voters = [self, a, b];
   reads = 0;
@@ -61,7 +61,7 @@ class Leader {
     this.mail = new RaftMail(this.fake.context, cell, self, sender as unknown as () => Sender);
   }
 
-  /** The answers of these members commit the last entry; the news go to both followers. */
+  /** Commits the last entry with these members' acknowledgements, and notifies both followers. */
   commit(answered: readonly MemberId[], ...entries: CellEvent[][]): void {
     this.#answered = answered;
     for (const events of entries) this.mail.committed(this.#last, events);
@@ -80,7 +80,9 @@ class Leader {
     for (const to of [a, b]) this.mail.send(to, { type: 'append', ...same, round: ++this.#round });
   }
 
-  /** One step of a chain: a commit by the answers of these members, and the next entry. */
+  /**
+   * Runs one step of a chain: a commit acknowledged by these members, followed by the next entry.
+   */
   step(...answered: MemberId[]): string[] {
     return this.turn(() => {
       this.commit(answered, [claimed]);
@@ -93,7 +95,7 @@ class Leader {
     return this.pass(0);
   }
 
-  /** @returns what was sent, as `a 2` for an Append of two entries to a. */
+  /** Advances time and returns the messages sent, where `a 2` is an append of two entries to a. */
   pass(ms: number): string[] {
     this.fake.pass(ms);
     return this.fake.sent.splice(0).map((sent) => {
@@ -104,7 +106,7 @@ class Leader {
   }
 }
 
-/** Commits follow each other quickly, and b was not needed for them. */
+/** Returns a leader that is committing rapidly without needing b. */
 function inChain(): Leader {
   const leader = new Leader();
   assert.deepEqual(leader.step(a), ['a 1', 'b 1'], 'the first entries after a pause go to all');

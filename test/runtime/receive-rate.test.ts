@@ -1,4 +1,7 @@
-/** Goal: a node's estimate of what it receives follows what large answers took, and only while any are under way. */
+/**
+ * Goal: the download rate is estimated from large responses, counting only the time during which
+ * any are in flight.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { nodeId, type Cid } from '../../src/core/lib/ids.ts';
@@ -27,7 +30,7 @@ class Fixture {
     return this.ids.length - 1;
   }
 
-  /** All of it, after so long. */
+  /** Delivers a whole response after `afterMs`. */
   answer(index: number, bytes: number, afterMs: number): void {
     this.fake.pass(afterMs);
     this.asks.piece(holder, {

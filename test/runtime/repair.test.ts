@@ -1,4 +1,7 @@
-/** Second copies of retained files between simulated nodes, and what `status` and downloads say meanwhile. */
+/**
+ * Tests restoring second copies of retained files on simulated nodes, and what `status` and
+ * downloads report meanwhile.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { Cid } from '../../src/core/lib/ids.ts';
@@ -22,7 +25,7 @@ class Lab extends Scene {
     this.second = this.cluster.nodes[1]!;
   }
 
-  /** Runs modules that each leave an artifact and a stored log. */
+  /** Runs modules that each produce an artifact and a stored log. */
   produce(count = 4, output = 'o'): void {
     const files = { inputs: [], outputs: [{ name: output, pattern: output }] };
     const modules = modulesOf(count, { kind: 'ok', durationMs: 4000 }, { files });

@@ -1,4 +1,7 @@
-/** Goal: a result reaches the log once the worker has it, through lost messages and changes of leader, and is told once. */
+/**
+ * Goal: a worker's result reaches the log despite lost messages and leader changes, and its verdict
+ * is reported once.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { nodeId } from '../../src/core/lib/ids.ts';
@@ -119,7 +122,7 @@ interface Intake {
   readonly fake: FakeContext;
   readonly intake: ResultIntake;
   readonly proposed: { readonly items: readonly ResultItem[]; readonly done: ProposalDone }[];
-  /** What planning was told. */
+  /** The notifications that planning received. */
   readonly told: string[];
 }
 

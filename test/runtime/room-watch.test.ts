@@ -1,4 +1,7 @@
-/** Goal: a disk without room takes no modules and says so, once; whoever fills it ends only when the log finds no room. */
+/**
+ * Goal: a node with a full disk accepts no modules and reports that once. An execution is stopped
+ * only if the Raft log has no space.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { SimDisk } from '../../sim/ports/disk.ts';
@@ -32,7 +35,7 @@ class Fixture {
     return this.fake.context.troubles.list().map(({ text }) => text);
   }
 
-  /** @returns what was told meanwhile. */
+  /** Sets the free space and advances time. Returns the hook calls made meanwhile. */
   with(free: number, ms = 3000): string[] {
     this.room = { ...this.room, free };
     this.fake.pass(ms);

@@ -1,4 +1,4 @@
-/** What is done again and again is done while there is something to do, and nothing wakes a node otherwise. */
+/** Tests that periodic tasks run while they have work, and do not wake an idle node. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Gateway } from '../../src/runtime/client/gateway.ts';
@@ -23,7 +23,7 @@ test('a routine sleeps until it is woken, and again when nothing is left', () =>
   assert.deepEqual(at, []);
   routine.wake();
   kernel.run(1050);
-  routine.wake(); // it is awake: nothing changes
+  routine.wake(); // The routine is already awake, so this has no effect.
   kernel.run(5000);
   assert.deepEqual(at, [1100, 1200, 1300]);
   assert.equal(kernel.queued, 0);

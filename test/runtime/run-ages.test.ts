@@ -1,4 +1,7 @@
-/** Goal: a finished run is as old as the time that the node has seen pass since, whatever became of the log's time. */
+/**
+ * Goal: a finished run's age is the time that the node has seen pass, regardless of jumps in log
+ * time.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { cellId } from '../../src/core/lib/ids.ts';
@@ -12,7 +15,7 @@ const [MINUTE_MS, HOUR_MS, DAY_MS] = [60_000, 3_600_000, 86_400_000];
 const START = Date.UTC(2026, 0, 1);
 const CELL = cellId('c');
 
-/** A node whose log shows `leaptMs` more than has passed, and which may restart. */
+/** A restartable node whose log time is `leaptMs` ahead of the elapsed time. */
 class Story {
   leaptMs = 0;
   offMs = 0;

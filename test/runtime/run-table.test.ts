@@ -1,4 +1,4 @@
-/** All modules of a run as columns. */
+/** Tests the columnar view of a run's modules. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { anyRequires } from '../../src/core/cell/spec/matching.ts';

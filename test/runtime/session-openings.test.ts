@@ -1,4 +1,7 @@
-/** Goal: one entry for a session however often it is asked for, an answer to each request, and no session in another's name. */
+/**
+ * Goal: repeated session requests append one entry and each get a reply, and a node cannot open a
+ * session for another.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { memberId, nodeId, type MemberId, type NodeId } from '../../src/core/lib/ids.ts';

@@ -1,4 +1,7 @@
-/** When a snapshot is due: often enough for a start to be quick, seldom enough that writing them never outweighs the log. */
+/**
+ * Tests that snapshots are frequent enough for a fast start, yet never write more than the log
+ * does.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { Entry } from '../../src/core/raft/types.ts';
@@ -29,7 +32,7 @@ test('of a large state: when the log is as long as the last snapshot', () => {
   assert.equal(pace.isDue(1000), false);
   apply(pace, 3100, 1024);
   assert.equal(pace.isDue(4100), true);
-  // What comes while the state is written stands behind it.
+  // Entries applied while the snapshot is written count toward the next one.
   pace.begun();
   apply(pace, 1100, 1024);
   pace.taken([new Uint8Array(MIB)]);

@@ -1,4 +1,4 @@
-/** A specification that older versions would execute wrongly does not reach them. */
+/** Tests that older versions never receive a specification that they would run incorrectly. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { drained } from '../../src/core/lib/slice.ts';

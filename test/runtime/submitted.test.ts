@@ -1,4 +1,7 @@
-/** Files that come with a run: whoever accepts it has them, two nodes keep them, and what nobody has is refused. */
+/**
+ * Tests submitted files: the accepting node stores them, two nodes keep them, and a run with
+ * unavailable files is rejected.
+ */
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import test from 'node:test';
@@ -28,13 +31,13 @@ class Lab extends Stage {
     return cid;
   }
 
-  /** @returns how many nodes have it whole. */
+  /** Returns the number of live nodes that have the complete blob. */
   holders(cid: Cid): number {
     return this.cluster.nodes.filter((node) => node.state === 'up' && node.blobs.whole.has(cid))
       .length;
   }
 
-  /** What comes of a submit. */
+  /** Submits a run and returns the outcome. */
   ask(
     node: SimNode,
     src: Json,

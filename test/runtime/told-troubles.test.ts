@@ -1,4 +1,7 @@
-/** Goal: whatever troubles a node, any node of the cluster says it: what the node knows of itself, and what its leader sees. */
+/**
+ * Goal: every node shows the conditions of all nodes, both self-reported ones and those that the
+ * leader observes.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { leaderOf, steadyCluster } from '../../sim/scenarios/steady.ts';

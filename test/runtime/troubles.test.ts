@@ -1,4 +1,4 @@
-/** Goal: what troubles a node is said once to its log, shown while it lasts, and gone when it is over. */
+/** Goal: a node condition is logged once, shown while it lasts and removed when it ends. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { Note } from '../../src/ports/observer.ts';

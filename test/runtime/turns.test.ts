@@ -1,4 +1,7 @@
-/** Goal: blobs take turns, what is asked of one of them comes in order, and what is taken back is gone. */
+/**
+ * Goal: blobs are served round-robin, responses for one blob stay in order, and cancelled responses
+ * are dropped.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
@@ -18,7 +21,7 @@ function turnsOf(
   return turns;
 }
 
-/** Ids in the order in which their pieces leave. */
+/** Returns the response IDs in the order in which their pieces are sent. */
 function served(turns: Turns<Answer>): string {
   const order: number[] = [];
   for (let answer = turns.take(); answer !== undefined; answer = turns.take()) {

@@ -1,4 +1,4 @@
-/** Goal: what a machine did in the last ten minutes is known, and no more of it is kept. */
+/** Goal: the last ten minutes of a node's resource usage are kept, and no more. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { nodeId } from '../../src/core/lib/ids.ts';

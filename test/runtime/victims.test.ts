@@ -1,4 +1,7 @@
-/** Goal: what is pinned stays, what has expired goes, and for room the least recently used goes, but never in vain. */
+/**
+ * Goal: pinned blobs stay, expired blobs are removed, and the least recently used are evicted only
+ * if that frees enough space.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
@@ -18,7 +21,7 @@ const standing = fc.record({
   }),
 });
 
-/** Of the cell that answers. */
+/** The age of the responding cell. */
 const cellAge = fc.oneof(fc.nat({ max: 6 * RECENT_MS }), fc.constant(2 * LEFTOVERS_KEPT_MS));
 
 test('any blobs, any lack of room', () => {
@@ -85,7 +88,7 @@ test('any blobs, any lack of room', () => {
         for (const gone of evicted)
           for (const stays of left)
             assert.ok(gone.blob.usedAt <= stays.blob.usedAt, 'least recently used first');
-        // Without the last of them it would not have been enough, or not the slack.
+        // Without the last eviction, the requested bytes plus the slack would not have been freed.
         const last = evicted.toSorted((a, b) => b.blob.usedAt - a.blob.usedAt)[0];
         if (
           last !== undefined &&

@@ -1,4 +1,4 @@
-/** What people see of the state. */
+/** Tests the API's views of the state. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Slice } from '../../src/core/lib/slice.ts';
@@ -55,7 +55,7 @@ test('a view that is made in pieces tells of one moment, though the run ends bet
   assert.equal(run.phase, 'succeeded');
   let next = pieces.next();
   while (next.done !== true) next = pieces.next();
-  // What keeps a module is asked of the state as it is, and nothing keeps this one any more.
+  // Explanations use the current state, in which this module is no longer blocked.
   const expected = before.moduleList.map((one) =>
     one.name === 'three' ? { ...one, note: '' } : one,
   );

@@ -1,4 +1,4 @@
-/** Goal: nodes are told of the programs that live runs require, and of no others. */
+/** Goal: nodes are sent exactly the tools that unfinished runs require. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { SOURCE_TOOL } from '../../src/core/cell/spec/builtin-tools.ts';

@@ -1,4 +1,7 @@
-/** Goal: whoever follows a run hears all of it, in order, through snapshots, lost messages and changes of the node asked. */
+/**
+ * Goal: a subscriber receives all of a run's events in order, despite snapshots, lost messages and
+ * changes of the serving node.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { nodeId, type NodeId } from '../../src/core/lib/ids.ts';
@@ -145,7 +148,7 @@ test('feed: what a snapshot replaced is told as the present state, also the end 
   const heard: RunEvent[] = [];
   followed.feed.watch(run, 0, followed.cell.state, (events) => heard.push(...events));
   const before = heard.at(-1)!.sequence;
-  followed.cell.result(run, 0, followed.cell.claim(run, 0, followed.session), succeeded()); // never pushed: it came as a whole
+  followed.cell.result(run, 0, followed.cell.claim(run, 0, followed.session), succeeded()); // This result is never pushed, as if it had arrived in a snapshot.
   followed.feed.reset(followed.cell.state);
   assert.deepEqual(phases(heard).slice(-3), ['run queued', 'module succeeded', 'run succeeded']);
   assert.ok(rising(heard));
@@ -184,7 +187,7 @@ interface Pair {
   readonly watchServer: WatchServer;
   serves: CellState | undefined;
   local: boolean;
-  /** Carries what was sent; `lose` drops it. */
+  /** Delivers the sent messages, dropping those for which `lose` returns true. */
   carry(lose?: (message: WorkMessage) => boolean): void;
 }
 

@@ -1,8 +1,8 @@
-/** Waiting for promises of nodes that live on virtual time. */
+/** Awaits promises of nodes that run on virtual time. */
 import assert from 'node:assert/strict';
 import type { Cluster } from '../../sim/cluster.ts';
 
-/** Virtual time goes on until the promise is settled. */
+/** Advances virtual time until the promise settles. */
 export async function within<T>(cluster: Cluster, promise: Promise<T>, ms = 60_000): Promise<T> {
   const state = { settled: false };
   const settle = (): void => void (state.settled = true);

@@ -1,4 +1,7 @@
-/** Goal: a worker begins only what is its own now, each claim once, and an effectful module only under a fresh word of the leader. */
+/**
+ * Goal: a worker starts only its current claims, each once, and starts an effectful module only
+ * with a valid lease.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { nodeId, type Cid, type Fence, type NodeId, type RunId } from '../../src/core/lib/ids.ts';
@@ -69,7 +72,7 @@ class FakeExecutor implements Executor {
 
 class Fixture {
   readonly executor = new FakeExecutor();
-  /** What is installed here. */
+  /** The tools installed on the node. */
   readonly installed = new Map<string, string>();
   readonly toolFinder: ToolFinder = {
     find: (tools, done) =>
@@ -83,9 +86,9 @@ class Fixture {
   spec: RunSpec = spec([module('plain'), module('effect', [], { effectful: true })]);
   /** Whether this node holds the log. */
   known = true;
-  /** Inputs that were asked for, which come when a test says so. */
+  /** The callbacks of requested inputs, which the test completes. */
   readonly fetched: FetchDone[] = [];
-  /** Questions for copies, and nodes that could be asked. */
+  /** The copy requests made. `others` lists the candidate nodes. */
   readonly asked: CopyRequest[] = [];
   others: NodeId[] = [];
   readonly worker: Worker;
@@ -163,7 +166,7 @@ class Fixture {
     this.receive({ type: 'assign', cell: cellName, session, items: [item] });
   }
 
-  /** The leader answers the newest keepalive. */
+  /** Replies to the newest keepalive as the leader. */
   ack(
     more: {
       readonly known?: boolean;
@@ -268,7 +271,8 @@ test('a leader that is reached again is told at once that this session lives, so
   fixture.open();
   fixture.assign(1, 1);
   const { keepaliveMs, selfFenceMs } = fixture.fake.context.timing;
-  // Just after a keepalive was lost, and with less than the time between two of them left.
+  // Advance to just after a lost keepalive, with less than one keepalive interval left on the
+  // lease.
   fixture.fake.pass(selfFenceMs - keepaliveMs / 2);
   fixture.take('keepalive');
   const reach = (peer: NodeId): void => fixture.fake.process.run(() => fixture.worker.peerUp(peer));
@@ -648,7 +652,7 @@ test('an exclusive module whose inputs come after the leader was lost is not beg
   const declined = fixture
     .take('decline')
     .flatMap(({ claims }) => claims.map(({ fence }) => fence));
-  // Of both, the files themselves are fetched after what names them.
+  // Fetching takes two rounds: first the file lists, then the files.
   for (const round of [1, 2])
     for (const done of fixture.fetched.splice(0))
       fixture.fake.process.run(() => done(undefined, round));

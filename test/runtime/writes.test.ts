@@ -1,4 +1,4 @@
-/** Writes through the API of a node: request keys, the warning during a partition, and tables. */
+/** Tests writes through the node API: request keys, the partition warning and tables. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { leaderOf, steadyCluster } from '../../sim/scenarios/steady.ts';

@@ -1,4 +1,4 @@
-/** Goal: a cluster with a wrong clock in it shows the right times, and that machine says so. */
+/** Goal: a cluster with one wrong clock shows correct times, and the affected node reports it. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Stage } from '../../sim/runner/stage.ts';
@@ -28,7 +28,7 @@ test('one of three clocks is eight days ahead, and its machine leads first after
     wrong.runtime!.context.troubles.list().map(({ code }) => code),
     ['clock-differs'],
   );
-  // Whoever led first: the time of the log is that of most clocks, or it waits for them.
+  // Whichever node led first, log time matches the majority of clocks or waits for them.
   const before = stage.replica(stage.leader).logNow;
   const right = others[0].incarnation!.process.wall();
   stage.run(60_000);

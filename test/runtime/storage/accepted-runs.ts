@@ -1,4 +1,4 @@
-/** The disk of a node that was alone and accepted runs: what no other machine has. */
+/** Builds disk images of a single node that accepted runs, of which no other copy exists. */
 import assert from 'node:assert/strict';
 import { CellHost } from '../../../src/runtime/cell-host.ts';
 import { memberId, nodeId } from '../../../src/core/lib/ids.ts';
@@ -33,7 +33,7 @@ export function hostOf(context: NodeContext): CellHost {
   });
 }
 
-/** A node on this image. */
+/** A node that uses a disk image. */
 export class DiskNode {
   readonly fake: FakeContext;
   readonly disk: SimDisk;
@@ -68,7 +68,10 @@ export class DiskNode {
   }
 }
 
-/** @param snapshotEntries after which a snapshot takes the place of the log before it; none is taken by default. */
+/**
+ * @param snapshotEntries The number of entries after which a snapshot is taken. By default there is
+ * none.
+ */
 export function acceptedRuns(
   count: number,
   snapshotEntries = Infinity,
@@ -112,7 +115,7 @@ export function filesOf(image: Image): {
   };
 }
 
-/** Offsets of the frames of a segment. */
+/** Returns the offsets of the frames in a segment. */
 export function framesOf(image: Image, file: string): readonly number[] {
   return scanSegment(image.get(file)!, undefined).frames.map(({ offset }) => offset);
 }
@@ -127,7 +130,7 @@ export function without(image: Image, ...files: readonly string[]): Image {
   return new Map([...image].filter(([name]) => !files.includes(name)));
 }
 
-/** The same log when `other` had joined as a voter, or as a standby. */
+/** Returns the same log after `other` joined as a voter or standby. */
 export function joinedBy(image: Image, other: string, as: 'voters' | 'standbys'): Image {
   return appended(image, (recovered) => {
     const config = { ...recovered.entries[0]!.config! };
@@ -136,7 +139,7 @@ export function joinedBy(image: Image, other: string, as: 'voters' | 'standbys')
   });
 }
 
-/** The same log when `other`, which could hold a log, had opened a session. */
+/** Returns the same log after `other`, which could store a log, opened a session. */
 export function visitedBy(image: Image, other: string): Image {
   return appended(image, () => ({
     kind: 'command',

@@ -1,6 +1,7 @@
 /**
- * Random batches, random crashes, random torn tails. After each crash the disk must hold the state after one of the
- * persists that were handed over, no older than the last one acknowledged; never a mixture, never anything invented.
+ * Tests random batches, crashes and torn tails. After each crash, the disk must hold the state
+ * after one of the submitted batches, no older than the last acknowledged one. It must never hold a
+ * mixture or invented data.
  */
 import assert from 'node:assert/strict';
 import test from 'node:test';
@@ -12,7 +13,7 @@ import { command, LogNode, meta, noVote, plain, stateAt, vote } from './support.
 
 interface State {
   readonly hard: HardState;
-  /** Index that the log starts after. */
+  /** The index just before the log's first entry. */
   readonly base: number;
   readonly entries: readonly Entry[];
 }
@@ -20,15 +21,21 @@ interface State {
 class Model {
   readonly random: Prng;
   readonly node: LogNode;
-  /** States that the disk may be found in, oldest first; the first is acknowledged. */
+  /** The valid states of the disk, oldest first. The first one is acknowledged. */
   states: State[] = [{ hard: noVote, base: 0, entries: [] }];
   stored = new Map<number, SnapshotMeta>();
-  /** Newest snapshot whose writing was acknowledged. */
+  /** The index of the newest snapshot whose write was acknowledged. */
   savedIndex = 0;
   commit = 0;
-  /** What this incarnation takes for committed because it found a snapshot; a power cut may still take that. */
+  /**
+   * The index that this incarnation considers committed because it found a snapshot. A power
+   * failure may still lose it.
+   */
   found = 0;
-  /** Nothing is committed meanwhile: the snapshot on its way holds what really was. */
+  /**
+   * Whether a snapshot is being installed. Nothing is committed meanwhile, because the snapshot
+   * holds the true history.
+   */
   installing = false;
   readonly counts = { crashes: 0, torn: 0, resets: 0, lost: 0, kept: 0 };
 
@@ -105,7 +112,9 @@ class Model {
     });
   }
 
-  /** From a leader of a newer term, somewhere after what is committed. */
+  /**
+   * Installs a snapshot from a leader of a newer term, at a random index after the commit index.
+   */
   #install(): void {
     if (this.installing) return;
     this.installing = true;

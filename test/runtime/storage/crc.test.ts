@@ -3,7 +3,7 @@ import test from 'node:test';
 import * as fc from 'fast-check';
 import { crc32c } from '../../../src/runtime/storage/crc.ts';
 
-/** Bit by bit, as the standard defines it. */
+/** Computes the CRC bit by bit, as the standard defines it. */
 function slow(bytes: Uint8Array): number {
   let crc = 0xffffffff;
   for (const byte of bytes) {

@@ -1,4 +1,7 @@
-/** A full disk: whoever fills it takes every byte that is given back, so only what is written over old bytes finds room. */
+/**
+ * Tests the log on a full disk where another process takes every freed byte, so only overwriting
+ * existing bytes succeeds.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Prng } from '../../../sim/kernel/prng.ts';
@@ -15,7 +18,7 @@ const noRoom = (code = 'ENOSPC'): DiskFault => ({
 
 class FullDisk {
   isFull = false;
-  /** Where the lack of room shows: NFS takes the bytes and says so when they are synced. */
+  /** The operation that reports the full disk. NFS accepts the write and fails the sync. */
   shows: DiskOperation['type'] = 'write';
   code = 'ENOSPC';
   #grown = new Set<string>();
@@ -28,7 +31,7 @@ class FullDisk {
   };
 }
 
-/** @returns a log with five entries, and room that is set aside if `reserve` says so. */
+/** Returns a log with five entries, and with a reserve file if `reserve` is set. */
 function prepared(disk: FullDisk, reserve: boolean, seed = 'full'): LogNode {
   const node = new LogNode({ seed, fault: disk.fault, segmentBytes: 100_000 });
   node.persist({ hard: vote(1), entries: commands(1, 5) });
@@ -69,7 +72,7 @@ test('the log goes on in the room that was set aside, although all that is freed
   disk.isFull = true;
   for (let index = 6; index <= 200; index++) node.persist({ entries: [command(index)] });
   assert.equal(node.reserve.ready, false);
-  // As much as was set aside, and then no more.
+  // Writes succeed until the reserve is used up.
   let persisted = 200;
   for (let index = 201; index <= 2000; index++)
     node.log.persist({ entries: [command(index)] }, () => (persisted = index));

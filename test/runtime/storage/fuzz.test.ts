@@ -1,4 +1,6 @@
-/** Whatever lies on the disk, reading it back ends with a result: a log, a torn tail or damage, never with a crash. */
+/**
+ * Tests that recovery never crashes: any disk content yields a log, a torn tail or a damage report.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';

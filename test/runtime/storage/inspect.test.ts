@@ -1,4 +1,7 @@
-/** Goal: whatever happens to the files of a log with accepted runs, its node neither deletes it nor begins without it. */
+/**
+ * Goal: whatever happens to the files of a log with accepted runs, the node neither deletes it nor
+ * starts without it.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { imageReader } from '../../../sim/ports/disk.ts';
@@ -27,7 +30,7 @@ const plain = acceptedRuns(20);
 const compacted = acceptedRuns(20, 15);
 const [segment] = filesOf(plain).segments as [string];
 
-/** Starts a node on it and lets it look around for a minute. */
+/** Starts a node on the image and runs it for a minute. */
 function kept(image: Image, why: RegExp): DiskNode {
   const node = new DiskNode(image).start();
   node.host.found();
@@ -141,7 +144,7 @@ test('files that cannot be read end the node with their name, and stay', () => {
   );
 });
 
-/** Its last command is one that this version does not know. */
+/** Returns an image whose last command is unknown to this version. */
 function withUnknownCommand(): Image {
   const { disk, fake } = new DiskNode(plain);
   const recovered = recoverLog(disk);

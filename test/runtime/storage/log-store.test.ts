@@ -255,7 +255,7 @@ test('what a failed sync left in the page cache is written anew by the next proc
   const found = node.restart({ kind: 'process' });
   assert.equal(found.entries.length, 5, 'the page cache shows what is not on the disk');
   node.persist({ entries: [] });
-  // From here on this member answers for five entries and for term 2.
+  // From here on, five entries and term 2 must be durable.
   const { hard, entries } = node.restart({ kind: 'power', tornChance: 0 });
   assert.deepEqual(hard, vote(2));
   sameEntries(entries, commands(1, 5));

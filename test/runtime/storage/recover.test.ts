@@ -9,7 +9,7 @@ import { command, commands, LogNode, meta, sameEntries, vote } from './support.t
 
 type Files = Map<string, Uint8Array>;
 
-/** A copy of the durable files, to be damaged at will. */
+/** Returns a copy of the durable files for the test to corrupt. */
 function files(node: LogNode): Files {
   return new Map([...node.disk.syncedImage()].map(([name, bytes]) => [name, bytes.slice()]));
 }
@@ -36,7 +36,7 @@ function flip(image: Files, name: string, bit: number): void {
   bytes[bit >> 3] = bytes[bit >> 3]! ^ (1 << (bit & 7));
 }
 
-/** Three segments of a few small frames each. */
+/** Creates three segments with a few small frames each. */
 function threeSegments(): LogNode {
   const node = new LogNode({ segmentBytes: 230 });
   node.persist({ hard: vote(2) });
@@ -291,7 +291,7 @@ test('leftovers of interrupted writes are removed, other files are left alone', 
   node.run();
   node.restart({ kind: 'process' });
   node.persist({ entries: [command(6)] });
-  // An identity that was lost is being written under that name just now.
+  // `identity.tmp` is kept, because a lost identity may be being rewritten under that name.
   assert.deepEqual(node.disk.list(), ['README', 'identity.tmp', segmentFile(1), 'notes.tmp']);
 });
 

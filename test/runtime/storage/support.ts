@@ -46,7 +46,7 @@ export interface NodeOptions {
   readonly fault?: (operation: DiskOperation) => DiskFault | undefined;
 }
 
-/** One incarnation after the other of one log. */
+/** A log that can be crashed and reopened repeatedly. */
 export class LogNode {
   readonly options: NodeOptions;
   kernel = new Kernel();
@@ -99,7 +99,7 @@ export class LogNode {
     this.disk = this.disk.reopen(this.#init());
   }
 
-  /** Recovers; with damage there is no new log. */
+  /** Recovers the log, and opens it unless it is damaged. */
   reopen(): Recovered {
     this.recovered = recoverLog(this.disk);
     if (this.recovered.damage === undefined) this.log = this.#open();
@@ -142,7 +142,7 @@ export class LogNode {
   }
 }
 
-/** Compares without the shape of the byte arrays. */
+/** Compares entries, ignoring the concrete types of their byte arrays. */
 export function sameEntries(
   actual: readonly Entry[],
   expected: readonly Entry[],
