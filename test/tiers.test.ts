@@ -10,7 +10,7 @@ import { endToEndFiles, QUICK_END_TO_END } from './support/files.ts';
 import { parseResults } from './support/report.ts';
 
 const sources = globSync('test/**/*.ts')
-  .filter((file) => !/^tiers\./.test(path.basename(file)))
+  .filter((file) => !path.basename(file).startsWith('tiers.'))
   .map((file) => ({ file, text: readFileSync(file, 'utf8') }));
 
 const filesWhere = (isWrong: (text: string) => boolean): string[] =>

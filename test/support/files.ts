@@ -17,11 +17,7 @@ const TIMED = [
 ];
 
 /** The end-to-end files of the quick tier. They need no browser, no root and no network. */
-export const QUICK_END_TO_END = [
-  'test/e2e/conditions.e2e.ts',
-  'test/e2e/two-nodes.group.ts',
-  'test/e2e/released.e2e.ts',
-];
+export const QUICK_END_TO_END = ['test/e2e/conditions.e2e.ts', 'test/e2e/two-nodes.group.ts'];
 
 /** Returns whether a unit test file depends on a real clock. All other files use virtual time or none. */
 export function isTimed(file: string): boolean {
