@@ -199,7 +199,8 @@ test('for room the least recently used goes, and what was used a moment ago neve
   assert.equal(existsSync(second.store.fileOf(wholeFile(a))), false);
   await assert.rejects(
     second.put(new Uint8Array(700).fill(4)),
-    (error) => isSkeinError(error, 'BLOB_DISK_FULL') && /may take 1000 bytes/.test(error.message),
+    (error) =>
+      isSkeinError(error, 'BLOB_DISK_FULL') && /the quota is 1000 bytes/.test(error.message),
   );
   assert.deepEqual(second.here().toSorted(), [b, c].toSorted(), 'nothing in vain');
   assert.deepEqual(readdirSync(join(second.store.path, 'new')), []);
@@ -287,7 +288,7 @@ test('a node that goes to another cell while it asks removes nothing', async (t)
     writeFileSync(file, String(i));
     utimesSync(file, (Date.now() - 2 * RETENTION_MS) / 1000, SEAL);
   }
-  await assert.rejects(first.again().node.gc(false), /went to another cell/);
+  await assert.rejects(first.again().node.gc(false), /joined another cell/);
   assert.equal(first.again().here().length, NEEDS_ASKED_MAX + 1);
 });
 

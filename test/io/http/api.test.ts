@@ -284,7 +284,7 @@ test('unknown paths, methods, verbs and queries', async () => {
     ['GET', `${runs}?limit=0`, 400, /\$\.limit/],
     ['GET', `${runs}?limit=abc`, 400, /\$\.limit/],
     ['GET', `${runs}?phase=done`, 400, /\$\.phase/],
-    ['GET', `${runs}?cursor=gone`, 400, /cursor names a run/],
+    ['GET', `${runs}?cursor=gone`, 400, /cursor refers to a run/],
     ['GET', `${runs}/zzz`, 404, /No run has the id "zzz"/],
     ['GET', '/api/v1/nodes/zzz', 404, /No node is named "zzz"/],
     ['GET', `${runs}/%zz`, 400, /not a valid url/],
