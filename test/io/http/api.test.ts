@@ -661,7 +661,10 @@ test('a compiled run cannot name folders outside of the work folder either', asy
     ],
     [files([{ variable: '../../x', param: 'p' }]), /inputs\[0\].*letters, digits and _/],
     [files([{ variable: '..', module: 0, output: 'o' }]), /inputs\[0\].*letters, digits and _/],
-    [files([], [{ name: '../o', pattern: 'x' }]), /outputs\[0\]\.name: letters, digits, _ and -/],
+    [
+      files([], [{ name: '../o', pattern: 'x' }]),
+      /outputs\[0\]\.name: must consist of letters, digits, _ and -/,
+    ],
   ];
   for (const [more, says] of cases) {
     const spec = fakeSpec({ a: [] });
