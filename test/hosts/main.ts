@@ -1,4 +1,6 @@
-/** `npm run sim:hosts`: nodes as built, on hosts made of network namespaces, and what happens to such hosts. */
+/**
+ * `npm run sim:hosts` runs built nodes in network namespaces and injects network and host faults.
+ */
 import { parseArgs } from 'node:util';
 import { lanProblem } from '../../sim/hosts/lan.ts';
 import { TEST_MS_MAX } from '../support/time-limits.ts';
@@ -16,14 +18,14 @@ const NOT_POSSIBLE = 77;
 
 interface HostArguments {
   readonly list: boolean;
-  /** Undefined: all of them. */
+  /** The cases to run. Undefined selects all. */
   readonly names: readonly string[] | undefined;
   readonly times: number;
   readonly keep: boolean;
   readonly help: boolean;
 }
 
-/** @throws Error in words for people. */
+/** @throws Error with a message for the user. */
 function readArguments(args: readonly string[]): HostArguments {
   const yes = { type: 'boolean', default: false } as const;
   const { values } = parseArgs({
@@ -48,7 +50,7 @@ function readArguments(args: readonly string[]): HostArguments {
   return { list: values.list, names, times, keep: values.keep, help: values.help };
 }
 
-/** Until Ctrl-C, which ends the process. */
+/** Keeps the hosts and nodes running until Ctrl-C. */
 async function stay({ lan, cluster }: World): Promise<void> {
   process.stdout.write(`Left as it is until Ctrl-C. Data and ledger in ${cluster.root}\n`);
   for (const host of lan.hosts)
@@ -83,7 +85,7 @@ async function main(): Promise<number> {
     if (lacking !== false) tell(`- ${one.name}: ${lacking}`, 0);
     for (let time = 0; time < (lacking === false ? values.times : 0); time += 1) {
       const began = performance.now();
-      // Exiting removes the hosts and ends their processes, which a case that hangs would not do.
+      // Exiting removes the hosts and kills their processes, which a hanging case would not do.
       const limit = setTimeout(
         () => process.exit(tell(`✖ ${one.name} did not finish within ${TEST_MS_MAX / 1000} s`, 1)),
         TEST_MS_MAX,

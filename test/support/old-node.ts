@@ -1,4 +1,4 @@
-/** A Node.js on this machine that is too old for Skein but knows ES modules. */
+/** Finds an installed Node.js that supports ES modules but is too old for Skein. */
 import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';

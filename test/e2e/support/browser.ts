@@ -1,4 +1,7 @@
-/** Chromium on the pages of real nodes. What a page complains of is told: its policy forbids all that it does not need. */
+/**
+ * Opens the web UI of real nodes in Chromium and collects page errors, including Content Security
+ * Policy violations.
+ */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, before } from 'node:test';
@@ -8,10 +11,10 @@ import type { TestNode } from './test-node.ts';
 import { PATIENCE_MS } from './until.ts';
 
 const program = findChromium();
-/** Why no browser can be tested here. */
+/** The reason to skip browser tests, or undefined if Chromium is installed. */
 export const noBrowser = program === undefined ? 'there is no Chromium here' : undefined;
 const axe = readFileSync(new URL(import.meta.resolve('axe-core/axe.min.js')), 'utf8');
-/** Without them Chromium asks hosts of its maker, which says nothing about the page. */
+/** These flags stop Chromium from contacting Google's hosts. */
 const quiet = ['--disable-background-networking', '--disable-component-update', '--disable-sync'];
 
 let browser: Browser;
@@ -23,17 +26,17 @@ after(() => browser?.close());
 
 export interface Tab {
   readonly page: Page;
-  /** Errors, and requests to other hosts. */
+  /** Page errors and requests to other hosts. */
   readonly wrong: string[];
 }
 
-/** Each tab has cookies of its own. */
+/** Opens a tab with its own cookies. */
 export async function openPage(node: TestNode, path: string, width?: number): Promise<Tab> {
   const { httpUrl } = await node.status();
   return openAddress(`${httpUrl}${path}`, width);
 }
 
-/** Tabs of one browser, which share its few connections to a node. */
+/** Opens tabs in one browser context, so that they share its few connections to the node. */
 export async function openTabs(node: TestNode, path: string, count: number): Promise<Page[]> {
   const { httpUrl } = await node.status();
   const context = await browser.newContext();
@@ -47,19 +50,19 @@ export async function openTabs(node: TestNode, path: string, count: number): Pro
   );
 }
 
-/** @param address of a file, too: then anything that is asked for is wrong. */
+/** Opens a URL. For a `file:` URL, every network request counts as an error. */
 export async function openAddress(address: string, width = 1200): Promise<Tab> {
   const wrong: string[] = [];
   const page = await browser.newPage({ viewport: { width, height: 740 } });
   page.setDefaultTimeout(PATIENCE_MS);
   page.on('pageerror', (error) => wrong.push(error.message));
   page.on('console', (message) => {
-    // A node that was killed cannot be asked: the browser says so by itself.
+    // The browser logs connection errors for killed nodes, which are expected.
     if (message.type() === 'error' && !message.text().includes('ERR_CONNECTION'))
       wrong.push(message.text());
   });
   page.on('request', (request) => {
-    // What the page itself has made goes over no wire.
+    // Object URLs that the page creates have its origin and do not use the network.
     const { origin } = new URL(request.url());
     if (origin !== new URL(address).origin) wrong.push(request.url());
   });
@@ -67,11 +70,12 @@ export async function openAddress(address: string, width = 1200): Promise<Tab> {
   return { page, wrong };
 }
 
-/** Light and dark. */
+/** Runs axe in both the light and the dark color scheme. */
 export async function assertAccessible(page: Page): Promise<void> {
   for (const colorScheme of ['light', 'dark'] as const) {
     await page.emulateMedia({ colorScheme, reducedMotion: 'reduce' });
-    // What is old fades on purpose: on a busy machine the node may be late.
+    // Stale data is shown faded on purpose. On a busy machine, wait for fresh data before checking
+    // contrast.
     await page.locator('.old').waitFor({ state: 'detached' });
     const found = await page.evaluate(`${axe}; axe.run().then(({ violations }) =>
       violations.map(({ id, nodes }) => id + ': ' + nodes.map(({ html }) => html).join(' ')))`);
@@ -79,7 +83,7 @@ export async function assertAccessible(page: Page): Promise<void> {
   }
 }
 
-/** On a phone nothing scrolls sideways but what has to. */
+/** Asserts that the page does not scroll horizontally. */
 export async function assertFits(page: Page): Promise<void> {
   const wider = await page.evaluate(`(() => {
     const { scrollWidth, clientWidth } = document.documentElement;

@@ -1,4 +1,4 @@
-/** The command line as a user types it, beside a cluster. */
+/** Runs the built CLI against a test cluster. */
 import type { ChildProcess } from 'node:child_process';
 import type { Cluster } from './cluster.ts';
 import { script, spawnTied, type Ended } from './test-node.ts';

@@ -1,4 +1,7 @@
-/** Several real nodes on this machine, in one temporary folder, that end with the test. */
+/**
+ * A cluster of real nodes on this machine. Its processes and its temporary directory are removed by
+ * `end`.
+ */
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
@@ -16,27 +19,31 @@ import { TestNode } from './test-node.ts';
 import { until } from './until.ts';
 
 /**
- * After `kill -9` of a node no module process is left for longer than this. PROTOCOL §4 gives it a second of a machine that
- * has time for it; that nothing runs twice meanwhile is looked at by itself.
+ * The time within which all module processes must be gone after `kill -9` of their node. The
+ * protocol allows one second on an idle machine (see docs/internals/leases.md). Overlapping
+ * executions are checked separately.
  */
 const ORPHANS_MS = 5000;
 
-/** How a node is started that has a host of its own, instead of a port of its own beside the others. */
+/** How to start a node on its own host instead of on the loopback interface. */
 export interface Place {
-  /** Put before its command. */
+  /** The command that wraps the node's command line. */
   readonly prefix: readonly string[];
-  /** How it finds the others. */
+  /** The options with which the node finds its peers. */
   readonly args: readonly string[];
 }
 
 export interface ClusterOptions {
-  /** @default all nodes on this machine's loopback, told of each other, without mDNS */
+  /** @default all nodes use the loopback interface and bootstrap addresses, without mDNS */
   readonly place?: (name: string) => Place;
   /** @default test */
   readonly profile?: 'default' | 'test';
   /** @default 2 */
   readonly slots?: number;
-  /** `dist/node.js` of another version, for nodes whose launch names none. @default the one that was built here */
+  /**
+   * The `dist/node.js` that nodes run unless `launch` names another.
+   * @default this checkout's build
+   */
   readonly program?: string;
 }
 
@@ -45,16 +52,16 @@ export interface LaunchOptions {
   readonly env?: Readonly<Record<string, string>>;
   /** @default all other nodes */
   readonly bootstrap?: readonly string[];
-  /** @default that of the cluster */
+  /** @default the cluster's program */
   readonly program?: string;
 }
 
 export class Cluster {
   readonly root = mkdtempSync(join(tmpdir(), 'skein-e2e-'));
-  /** Every process that this cluster ever started carries it. */
+  /** A marker in the environment of every process that this cluster starts. */
   readonly mark: string = randomUUID();
   readonly ledger = join(this.root, 'ledger.txt');
-  /** Runs whose submit was answered, and how they must end. */
+  /** The accepted runs and the phase in which each must end. */
   readonly accepted = new Map<string, RunJson['phase']>();
   readonly #options: ClusterOptions;
   readonly #nodes = new Map<string, TestNode>();
@@ -67,7 +74,7 @@ export class Cluster {
     mkdirSync(join(this.root, 'config'));
   }
 
-  /** Nodes `n0`, `n1`, …, all voters, all knowing the same leader. */
+  /** Starts nodes `n0`, `n1`, … and waits until they agree on a leader. */
   async start(size: number): Promise<void> {
     const names = Array.from({ length: size }, (_, position) => `n${position}`);
     if (this.#options.place !== undefined) {
@@ -85,7 +92,7 @@ export class Cluster {
 
   // ── Nodes ──────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** The port that this node has at every start. */
+  /** Returns the node's peer port, which stays the same across restarts. */
   async port(name: string): Promise<number> {
     const known = this.#ports.get(name);
     if (known !== undefined) return known;
@@ -98,17 +105,17 @@ export class Cluster {
     return join(this.root, 'data', 'skein', name.replace(/^n/, ''));
   }
 
-  /** Cpu slots of each node. */
+  /** The number of CPU slots of each node. */
   get slots(): number {
     return this.#options.slots ?? 2;
   }
 
-  /** Variables under which the CLI finds these nodes. */
+  /** The environment variables with which the CLI finds these nodes. */
   get env(): Record<string, string> {
     return { XDG_CONFIG_HOME: join(this.root, 'config'), XDG_DATA_HOME: join(this.root, 'data') };
   }
 
-  /** Starts a node, for the first time or again on its data directory. */
+  /** Starts a node, or restarts it on its existing data directory. */
   async launch(name: string, options: LaunchOptions = {}): Promise<TestNode> {
     const { prefix, args } =
       this.#options.place?.(name) ?? (await this.#beside(name, options.bootstrap));
@@ -141,7 +148,10 @@ export class Cluster {
     return node;
   }
 
-  /** On hosts of their own nodes show what they can do with the tools of this machine. */
+  /**
+   * Nodes on the loopback interface skip tool detection. Nodes on their own hosts see this
+   * machine's tools.
+   */
   get #programs(): Record<string, string> {
     return this.#options.place === undefined ? { PATH: programsWithoutTools() } : {};
   }
@@ -172,7 +182,10 @@ export class Cluster {
     return this.alive.filter((node) => !nodes.includes(node));
   }
 
-  /** Every living node belongs to one cell, follows one leader, and there are so many voters. */
+  /**
+   * Waits until the nodes belong to one cell, follow one leader and have the expected number of
+   * voters.
+   */
   async ready(
     nodes = this.alive,
     voters = nodes.length < 3 ? 1 : nodes.length < 5 ? 3 : 5,
@@ -201,7 +214,7 @@ export class Cluster {
     });
   }
 
-  /** The living node that leads, as all of `nodes` see it. */
+  /** Waits until all of `nodes` agree on a live leader, and returns it. */
   async leader(nodes = this.alive): Promise<TestNode> {
     return until('a leader', async () => {
       const statuses = await Promise.all(nodes.map((node) => node.status()));
@@ -211,7 +224,7 @@ export class Cluster {
     });
   }
 
-  /** Kills a node with SIGKILL, and proves that soon nothing is left of it: no module, no supervisor. */
+  /** Kills nodes with SIGKILL and asserts that their modules and supervisors exit soon after. */
   async kill(...nodes: readonly TestNode[]): Promise<void> {
     for (const node of nodes) node.kill('SIGKILL');
     const killedAt = performance.now();
@@ -237,7 +250,7 @@ export class Cluster {
     return runId;
   }
 
-  /** Looks at the run through one of the nodes until it is as wanted. */
+  /** Polls a run until `wanted` returns true. */
   async run(
     runId: string,
     what: string,
@@ -250,7 +263,7 @@ export class Cluster {
     });
   }
 
-  /** Some modules have ended and many have not: the middle of the run. */
+  /** Waits until a quarter of the run's modules have succeeded and others are still claimed. */
   middle(runId: string, node?: TestNode): Promise<RunJson> {
     return this.run(
       runId,
@@ -264,7 +277,7 @@ export class Cluster {
     return this.run(runId, 'is final', (run) => run.finishedAt !== null, node);
   }
 
-  /** Waits for the end of every accepted run, then counts (evidence.ts). */
+  /** Waits for every accepted run to finish, then runs the checks in evidence.ts. */
   async check(nodes = this.alive): Promise<void> {
     for (const runId of this.accepted.keys()) await this.final(runId, nodes[0]);
     await checkEvidence({ nodes, accepted: this.accepted, ledger: this.ledger });
@@ -273,17 +286,17 @@ export class Cluster {
 
   // ── End ────────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** An environment for programs that the test starts beside the nodes; they end with the cluster. */
+  /** Returns the environment for a helper process, which `end` then also stops. */
   environmentOf(name: string): Record<string, string> {
     return { ...plainEnvironment(), ...this.env, [MARK]: `${this.mark}/${name}` };
   }
 
-  /** What the nodes wrote, for whoever has to find out why a test failed. */
+  /** Returns the nodes' logs for a failure report. */
   story(): string {
     return [...this.#past, ...this.#nodes.values()].map((node) => node.story()).join('\n');
   }
 
-  /** Ends everything that was ever started here. */
+  /** Stops all processes and removes the directory. Fails if any process was orphaned. */
   async end(): Promise<void> {
     for (const node of this.alive) node.kill('SIGKILL');
     await Promise.all([...this.#nodes.values()].map((node) => node.exited));

@@ -1,6 +1,6 @@
 /**
- * What must be true after whatever happened, counted from outside: the nodes' logs read from their files, the ledger
- * that the modules wrote, and what the API of every node says.
+ * Checks a cluster from outside by comparing the Raft logs on disk, the ledger that the modules
+ * wrote, and every node's API.
  */
 import assert from 'node:assert/strict';
 import type { RunJson } from '../../../src/io/http/views/runs.ts';
@@ -15,9 +15,9 @@ import type { TestNode } from './test-node.ts';
 import { until } from './until.ts';
 
 export interface Case {
-  /** Nodes that live now. */
+  /** The nodes that are running. */
   readonly nodes: readonly TestNode[];
-  /** Runs whose submit was answered, with the phase that they must end in. */
+  /** The accepted runs and the phase in which each must end. */
   readonly accepted: ReadonlyMap<string, RunJson['phase']>;
   readonly ledger: string;
 }
@@ -51,7 +51,10 @@ export async function checkEvidence({ nodes, accepted, ledger }: Case): Promise<
   checkResults(whole, commit, views, ledger);
 }
 
-/** What all nodes must say alike: not the notes, which only some can know. */
+/**
+ * Returns the part of a run on which all nodes must agree. Notes are left out, because only some
+ * nodes have them.
+ */
 function factsOf(view: RunJson): unknown {
   return {
     ...view,
@@ -85,7 +88,7 @@ function checkResults(
         assert.ok(recorded.length <= 1, `module ${module.name} has ${recorded.length} results`);
         continue;
       }
-      // Beside it there may be executions that were handed back.
+      // The log may also contain results of requeued executions.
       const successes = recorded.filter(({ ok }) => ok);
       assert.equal(
         successes.length,
@@ -111,7 +114,7 @@ function checkResults(
   }
 }
 
-/** All members have applied all that is committed, and nothing is under way. @returns the commit index. */
+/** Waits until all members have applied the same commit index, and returns that index. */
 async function settled(nodes: readonly TestNode[]): Promise<number> {
   return until('the logs to be equal', async () => {
     const statuses = await Promise.all(nodes.map((node) => node.status()));

@@ -1,10 +1,13 @@
-/** TCP ports that a node can keep when it is started again. */
+/** Allocates TCP ports that stay free while a node restarts. */
 import { randomInt } from 'node:crypto';
 import { createServer } from 'node:net';
 
-/** Below the range from which the system takes ports for outgoing connections and for "any port". */
+/** This is below the range of ephemeral ports. */
 const LOWEST = 20_000;
-/** Files run side by side, and each starts nodes again on ports that meanwhile are free: each has a slice of its own, as far as process ids tell them apart. */
+/**
+ * Test files run in parallel. Each takes a port range by its process ID, so that it does not take
+ * the port of another file's stopped node.
+ */
 const SLICES = 40;
 const SLICE_PORTS = 300;
 const lowest = LOWEST + (process.pid % SLICES) * SLICE_PORTS;

@@ -1,12 +1,12 @@
 /**
- * Finds processes by a mark in their environment, which every child inherits: the node, its supervisor, its modules and
- * their children. Read from /proc, so it does not depend on what Skein thinks that it has started.
+ * Finds processes by a marker in their environment, which a node's supervisor, modules and their
+ * children inherit. It reads /proc, so it does not rely on Skein's own process tracking.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 
 export const MARK = 'E2E_MARK';
 
-/** Why these tests cannot run here; false = they can. */
+/** The reason to skip end-to-end tests, or false if they can run. */
 export const skip: string | false = process.platform === 'linux' ? false : 'needs /proc';
 
 export interface MarkedProcess {
@@ -14,7 +14,10 @@ export interface MarkedProcess {
   readonly command: string;
 }
 
-/** Living processes whose mark is `mark` or begins with `mark/`. A zombie has no environment and does not count. */
+/**
+ * Returns the live processes whose marker is `mark` or starts with `mark/`. Zombies have no
+ * environment and are not listed.
+ */
 export function markedProcesses(mark: string): MarkedProcess[] {
   const found: MarkedProcess[] = [];
   for (const name of readdirSync('/proc')) {
@@ -28,7 +31,7 @@ export function markedProcesses(mark: string): MarkedProcess[] {
       const command = readFileSync(`/proc/${name}/cmdline`, 'latin1').replaceAll('\0', ' ').trim();
       found.push({ pid: Number(name), command });
     } catch {
-      // It ended meanwhile, or it is not ours to look at.
+      // The process has exited, or belongs to another user.
     }
   }
   return found;

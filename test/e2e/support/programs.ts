@@ -1,6 +1,6 @@
 /**
- * When a node starts it asks each tool that it knows for its version, which takes as much as the rest of its start. So nodes
- * of tests are given a PATH with all other programs of the system.
+ * A starting node runs every known tool to get its version, which doubles its startup time. Test
+ * nodes therefore get a PATH with all system programs except those tools.
  */
 import { mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,7 +11,7 @@ const FOLDERS = ['/usr/sbin', '/usr/bin'];
 const tools: ReadonlySet<string> = new Set(standardTools);
 let made: string | undefined;
 
-/** Goes with this process. */
+/** Returns a directory of symlinks, which is removed when this process exits. */
 export function programsWithoutTools(): string {
   if (made !== undefined) return made;
   const folder = mkdtempSync(join(tmpdir(), 'skein-programs-'));

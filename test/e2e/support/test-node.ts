@@ -1,4 +1,7 @@
-/** One real node as a process: `dist/node.js` with a data directory of its own, asked through its unix socket. */
+/**
+ * A real node: a `dist/node.js` process with its own data directory. Requests go through its Unix
+ * socket.
+ */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { request } from 'node:http';
 import { createInterface } from 'node:readline';
@@ -26,9 +29,12 @@ export interface TestNodeInit {
   readonly mark: string;
   readonly args: readonly string[];
   readonly env: Readonly<Record<string, string>>;
-  /** Its `node.js`. @default script */
+  /**
+   * The `node.js` to run.
+   * @default script
+   */
   readonly program?: string | undefined;
-  /** Command that the node is started with, for a network of its own. */
+  /** The command that starts the node inside a network namespace. */
   readonly prefix?: readonly string[];
 }
 
@@ -42,7 +48,10 @@ export interface Answer {
   readonly body: unknown;
 }
 
-/** Whatever happens to the test, its nodes end with it; their supervisors then end the modules. */
+/**
+ * These processes are killed when the test process exits. The nodes' supervisors then kill the
+ * modules.
+ */
 const living = new Set<ChildProcess>();
 process.on('exit', () => {
   for (const child of living) child.kill('SIGKILL');
@@ -50,7 +59,7 @@ process.on('exit', () => {
 for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const)
   process.once(signal, () => process.exit(1));
 
-/** Starts a process that ends with this one at the latest. */
+/** Starts a process that is killed when this process exits. */
 export function spawnTied(
   command: string,
   args: readonly string[],
@@ -109,7 +118,7 @@ export class TestNode {
     return this.ended === undefined;
   }
 
-  /** What it wrote to stderr: empty unless something is badly wrong. */
+  /** The node's stderr, which is empty unless something is badly wrong. */
   get errors(): string {
     return this.#errors;
   }
@@ -118,7 +127,7 @@ export class TestNode {
     if (this.alive) this.#child.kill(signal);
   }
 
-  /** The log line of this event, of `from` or later. */
+  /** Returns the first log line with this event code at or after the time `from`. */
   event(name: string, from = 0): LogLine | undefined {
     return this.lines.find((line) => line.event === name && Date.parse(line.time) >= from);
   }
@@ -133,7 +142,7 @@ export class TestNode {
     return body as T;
   }
 
-  /** Rejects when the connection breaks or nobody answers in time. */
+  /** Sends a request. Rejects if the connection breaks or the request times out. */
   ask(
     method: string,
     path: string,
@@ -174,7 +183,7 @@ export class TestNode {
     });
   }
 
-  /** Its log, for the report of a test that failed. */
+  /** Returns the end of the node's log for a failure report. */
   story(): string {
     const lines = this.lines
       .slice(-40)

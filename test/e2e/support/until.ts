@@ -1,11 +1,16 @@
-/** Waiting for what shall come true. The only sleeps of these tests are here: between two looks. */
+/** Polling helpers. End-to-end tests sleep only here, between two polls. */
 import { setTimeout as pause } from 'node:timers/promises';
 
 const LOOK_MS = 40;
-/** Generous: on a machine that does other things as well, only a real fault takes this long. */
+/**
+ * The default timeout. It is long enough that only a real fault reaches it, even on a busy machine.
+ */
 export const PATIENCE_MS = 60_000;
 
-/** Looks until `check` gives something other than undefined or false; an error counts as "not yet" and is told at the end. */
+/**
+ * Polls until `check` returns something other than undefined or false. Errors are retried, and the
+ * last one is reported on timeout.
+ */
 export async function until<T>(
   what: string,
   check: () => Promise<T | undefined | false> | T | undefined | false,
@@ -26,7 +31,7 @@ export async function until<T>(
   }
 }
 
-/** Something that must not come true is watched for so long. */
+/** Polls for `forMs` and fails if `check` ever returns true. */
 export async function never(
   what: string,
   check: () => boolean | Promise<boolean>,

@@ -1,4 +1,4 @@
-/** Five (or so) machines on a LAN of their own, each with one node that was started without any address. */
+/** Hosts on a private LAN. Each runs one node, which is started without any peer address. */
 import { rmSync } from 'node:fs';
 import { makeLan, type Lan, type LanHost } from '../../../sim/hosts/lan.ts';
 import { Cluster, type ClusterOptions } from '../../e2e/support/cluster.ts';
@@ -7,16 +7,26 @@ import { until } from '../../e2e/support/until.ts';
 
 export interface HostCase {
   readonly name: string;
-  /** What is done, and what must come of it. */
+  /** A description of the fault and the expected outcome. */
   readonly what: string;
-  /** Hosts of the LAN. @default 5 */
+  /**
+   * The number of hosts.
+   * @default 5
+   */
   readonly hosts?: number;
-  /** Nodes that run, in one cell, when the case begins. @default as many as hosts */
+  /**
+   * The number of nodes that form a cell before the case begins.
+   * @default as many as hosts
+   */
   readonly size?: number;
-  /** Timing; people's own unless the case is about something else and would take minutes. @default default */
+  /**
+   * The timing profile. Use `test` only if the case is not about timing and would otherwise take
+   * minutes.
+   * @default default
+   */
   readonly profile?: ClusterOptions['profile'];
   readonly slots?: number;
-  /** What this machine lacks for it. */
+  /** Returns the reason why the case cannot run on this machine, or false. */
   readonly impossible?: () => string | false;
   /** Whether the case is left out of `npm run test:full` and only runs in `npm run sim:hosts`. */
   readonly long?: boolean;
@@ -33,7 +43,8 @@ export class World {
 
   constructor({ hosts = 5, profile = 'default', slots = 2 }: HostCase) {
     this.lan = makeLan(hosts);
-    // After a Ctrl-C; the LAN, whose listener is older, has ended all processes by then.
+    // This handles Ctrl-C. The LAN's exit listener was registered first, so it has already killed
+    // all processes.
     process.once('exit', this.#remove);
     this.cluster = new Cluster({
       profile,
@@ -42,7 +53,7 @@ export class World {
     });
   }
 
-  /** The host of a node: `n3` lives on `h3` unless it was settled elsewhere. */
+  /** Returns a node's host: `n3` runs on `h3` unless `settle` chose another. */
   home(node: string | TestNode): LanHost {
     const name = typeof node === 'string' ? node : node.name;
     return this.#homes.get(name) ?? this.lan.host(Number(name.replace(/^n/, '')));
@@ -60,13 +71,13 @@ export class World {
     this.lan.cut(this.homes(...these), this.homes(...those));
   }
 
-  /** Nodes other than the leader, and the leader as all of them see it. */
+  /** Returns the leader on which all nodes agree, and the other nodes. */
   async court(): Promise<{ readonly leader: TestNode; readonly others: readonly TestNode[] }> {
     const leader = await this.cluster.leader();
     return { leader, others: this.cluster.others(leader) };
   }
 
-  /** These agree on a leader other than `deposed`. */
+  /** Waits until `nodes` agree on a leader other than `deposed`. */
   async successor(deposed: TestNode, nodes: readonly TestNode[]): Promise<TestNode> {
     return until(`another leader than ${deposed.name}`, async () => {
       const found = await this.cluster.leader([...nodes]);
@@ -74,7 +85,7 @@ export class World {
     });
   }
 
-  /** All cuts end; all nodes are of one mind again. */
+  /** Removes all partitions and waits until the nodes form one cell again. */
   async heal(): Promise<void> {
     this.lan.heal();
     await this.cluster.ready();
@@ -90,7 +101,10 @@ export class World {
   }
 }
 
-/** Makes the world, plays the case, removes everything. @param stay called before the end, also after a failure. */
+/**
+ * Sets up the hosts, runs the case and cleans up.
+ * @param stay Called before the cleanup, even after a failure.
+ */
 export async function play(given: HostCase, stay?: (world: World) => Promise<void>): Promise<void> {
   const world = new World(given);
   const failures: unknown[] = [];
