@@ -8,12 +8,12 @@ import { cases } from './cases/index.ts';
 import { play, type World } from './support/world.ts';
 
 const HELP = `npm run sim:hosts -- [options]
-  --list          names of the cases and what they are about
-  --only NAMES    only these (a,b)
-  --times N       each of them so often
-  --keep          after each case leave everything as it is, until Ctrl-C
+  --list          List the cases
+  --only NAMES    Run only these cases (comma-separated)
+  --times N       Run each case N times
+  --keep          Keep the hosts and nodes running after a case, until Ctrl-C
 Needs Linux, root (or CAP_NET_ADMIN and CAP_SYS_ADMIN), the programs ip, nft and nsenter, and dist/ (npm run build).
-Exit codes: 0 all passed, 1 one failed, 2 wrong arguments, 77 not possible here.`;
+Exit codes: 0 all passed, 1 a case failed, 2 invalid arguments, 77 cannot run on this machine.`;
 const NOT_POSSIBLE = 77;
 
 interface HostArguments {
@@ -42,7 +42,7 @@ function readArguments(args: readonly string[]): HostArguments {
   const unknown = names?.find((name) => cases.every((one) => one.name !== name));
   if (unknown !== undefined)
     throw new Error(
-      `--only ${unknown}: there is no case of this name. Known: ${cases.map(({ name }) => name).join(', ')}`,
+      `--only ${unknown}: unknown case. Known cases: ${cases.map(({ name }) => name).join(', ')}`,
     );
   const times = Number(values.times);
   if (!Number.isInteger(times) || times < 1)
@@ -52,7 +52,9 @@ function readArguments(args: readonly string[]): HostArguments {
 
 /** Keeps the hosts and nodes running until Ctrl-C. */
 async function stay({ lan, cluster }: World): Promise<void> {
-  process.stdout.write(`Left as it is until Ctrl-C. Data and ledger in ${cluster.root}\n`);
+  process.stdout.write(
+    `Running until Ctrl-C. The data directories and the ledger are in ${cluster.root}\n`,
+  );
   for (const host of lan.hosts)
     process.stdout.write(`  ${host.name} ${host.address}: ${host.prefix.join(' ')} sh\n`);
   for (const node of cluster.alive)
@@ -78,7 +80,7 @@ async function main(): Promise<number> {
       0,
     );
   const problem = lanProblem();
-  if (problem !== false) return tell(`not possible here: ${problem}`, NOT_POSSIBLE);
+  if (problem !== false) return tell(`Cannot run on this machine: ${problem}`, NOT_POSSIBLE);
   let failed = 0;
   for (const one of cases.filter(({ name }) => values.names?.includes(name) ?? true)) {
     const lacking = one.impossible?.() ?? false;

@@ -12,7 +12,7 @@ import { PATIENCE_MS } from './until.ts';
 
 const program = findChromium();
 /** The reason to skip browser tests, or undefined if Chromium is installed. */
-export const noBrowser = program === undefined ? 'there is no Chromium here' : undefined;
+export const noBrowser = program === undefined ? 'Chromium is not installed' : undefined;
 const axe = readFileSync(new URL(import.meta.resolve('axe-core/axe.min.js')), 'utf8');
 /** These flags stop Chromium from contacting Google's hosts. */
 const quiet = ['--disable-background-networking', '--disable-component-update', '--disable-sync'];
