@@ -53,20 +53,21 @@ function Operations({ document }: { document: ApiDocument }) {
     <main class="api">
       <h1>API</h1>
       <p>
-        Every node answers for the whole cluster. The lines below work on this machine for the user
-        of the node. For others add <code>-H "authorization: Bearer $SKEIN_HTTP_TOKEN"</code>.{' '}
+        Any node serves the API for the whole cluster. The commands below work on the node's host
+        for the user who runs the node. Other users must add{' '}
+        <code>-H "authorization: Bearer $SKEIN_HTTP_TOKEN"</code>.{' '}
         <a href="/api/v1/openapi.json" download="skein-openapi.json">
           OpenAPI document
         </a>
       </p>
       <input
         type="search"
-        aria-label="Find an operation"
-        placeholder={`Find one of ${all.length} operations`}
+        aria-label="Search operations"
+        placeholder={`Search ${all.length} operations`}
         value={wanted}
         onInput={(event) => setQuery({ find: event.currentTarget.value })}
       />
-      {groups.size === 0 ? <p class="soft">Nothing fits.</p> : null}
+      {groups.size === 0 ? <p class="soft">No matching operations.</p> : null}
       {[...groups].map(([group, operations]) => (
         <section key={group} aria-labelledby={`group-${group}`}>
           <h2 id={`group-${group}`}>{group}</h2>
@@ -124,14 +125,14 @@ function Details({ operation, schemas }: { operation: ApiOperation; schemas: Sch
       {operation.method === 'GET' && answer?.[0] === 'application/json' ? (
         <Ask path={pathOf(operation, known)} />
       ) : null}
-      <Fields title="Takes" fields={takes} />
+      <Fields title="Request" fields={takes} />
       <Fields
-        title={`Answers ${code}${answer === undefined ? ', with nothing more' : ` as ${answer[0]}`}`}
+        title={`Response ${code} (${answer === undefined ? 'no body' : answer[0]})`}
         fields={answer === undefined ? [] : schemas.fields(answer[1])}
       />
       {example === undefined ? null : (
         <>
-          <h3>For example</h3>
+          <h3>Example</h3>
           <pre tabIndex={0}>{JSON.stringify(example, null, 2)}</pre>
         </>
       )}
@@ -172,10 +173,10 @@ function Ask({ path }: { path: string }) {
   return (
     <>
       <button type="button" onClick={() => void look()}>
-        Ask this node
+        Send request
       </button>
       {answer.value === '' ? null : (
-        <pre role="status" tabIndex={0} aria-label="Answer">
+        <pre role="status" tabIndex={0} aria-label="Response">
           {answer.value}
         </pre>
       )}
@@ -184,7 +185,7 @@ function Ask({ path }: { path: string }) {
 }
 
 function Fields({ title, fields }: { title: string; fields: readonly Field[] }) {
-  if (fields.length === 0 && title === 'Takes') return null;
+  if (fields.length === 0 && title === 'Request') return null;
   return (
     <>
       <h3>{title}</h3>

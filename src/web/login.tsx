@@ -20,15 +20,15 @@ export function Login() {
   return (
     <main>
       <form class="login" onSubmit={submit}>
-        <h1>This node asks for its token</h1>
+        <h1>Log in to this node</h1>
         <p>
-          It is in the file <code>http.token</code> beside the cluster key, on the machine of the
-          node. The node's own user needs none in a browser on that machine.
+          Enter the API token. It is in the file <code>http.token</code>, next to the cluster key on
+          the node's host. The user who runs the node needs no token in a browser on that host.
         </p>
         <label>
           Token <input name="token" type="password" autocomplete="current-password" required />
         </label>
-        <button type="submit">Open</button>
+        <button type="submit">Log in</button>
         {refused.value === '' ? null : (
           <p role="alert" class="reason">
             {refused.value}

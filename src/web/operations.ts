@@ -70,7 +70,7 @@ export function operationsOf({ paths }: ApiDocument): ApiOperation[] {
       const [status = ''] = Object.keys(responses);
       return {
         id,
-        group: /^\/api\/v1\/(\w+)/.exec(path)?.[1] ?? 'others',
+        group: /^\/api\/v1\/(\w+)/.exec(path)?.[1] ?? 'other',
         method: method.toUpperCase(),
         path,
         summary,
@@ -156,7 +156,7 @@ export class Schemas {
     if (words !== undefined) return words.join(' | ');
     if (word !== undefined) return JSON.stringify(word);
     if (type === 'array') return `list of ${items === undefined ? 'any' : this.typeText(items)}`;
-    if (anyOf !== undefined) return 'one of several';
+    if (anyOf !== undefined) return 'one of several types';
     if (format === 'date-time') return 'time';
     return type === undefined ? 'any' : [type].flat().join(' or ');
   }

@@ -1,9 +1,9 @@
 /** The views that have an address of their own, as they stand on top. */
 export const pages = [
-  ['/', 'Now'],
+  ['/', 'Overview'],
   ['/runs', 'Runs'],
   ['/queue', 'Queue'],
-  ['/machines', 'Machines'],
+  ['/machines', 'Nodes'],
   ['/new', 'New run'],
   ['/simulator', 'Simulator'],
   ['/api', 'API'],

@@ -33,7 +33,7 @@ function simulatorIn(worker: Worker): Simulator {
   });
   worker.addEventListener('error', (event) => {
     for (const { reject } of waiting.splice(0))
-      reject(new Error(event.message || 'The program that simulates did not start'));
+      reject(new Error(event.message || 'The simulator failed to start'));
   });
   return {
     ask: (request) =>

@@ -103,14 +103,14 @@ test('between two executions stands what happened', () => {
   const first = { fence: 1, attempt: 1, node: 'chen', code: '' };
   const second = { fence: 2, attempt: 2, node: 'anser', code: '' };
   assert.equal(between(undefined, first), '');
-  assert.equal(between(undefined, second), 'Attempt 2, on anser');
+  assert.equal(between(undefined, second), 'Attempt 2 on anser');
   assert.equal(
     between({ ...first, lost: 'node' }, second),
-    'chen was lost, and with it the rest of what it printed; again on anser',
+    'Node chen was lost, along with the rest of this log; restarted on anser',
   );
   assert.equal(
     between({ ...first, code: 'MODULE_EXIT' }, second),
-    'Attempt 1 failed (MODULE_EXIT); again on anser',
+    'Attempt 1 failed (MODULE_EXIT); restarted on anser',
   );
   assert.equal(between(second, undefined), '');
 });

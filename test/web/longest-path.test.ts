@@ -31,7 +31,7 @@ test('one module that all waited for, alone on one slot', () => {
     ]),
     [
       'split encode-4 merge',
-      '75 % of the time went into merge, alone on one slot: in parts, it could use the others.',
+      '75 % of the time was spent in merge, which ran alone on one slot. Splitting it up would let it use the other slots.',
     ],
   );
 });
@@ -55,7 +55,10 @@ test('many small steps one after the other', () => {
     from: 10 * i,
     to: 10 * i + 10,
   }));
-  assert.equal(told(chain)[1], '100 % of the time went into step, 50 of them one after the other.');
+  assert.equal(
+    told(chain)[1],
+    '100 % of the time was spent in step, a chain of 50 modules that ran in sequence.',
+  );
 });
 
 test('too few slots, or something else that kept what was ready', () => {
@@ -66,7 +69,7 @@ test('too few slots, or something else that kept what was ready', () => {
   }));
   assert.equal(
     told(queue)[1],
-    '95 % of the time was spent waiting for a free slot: more slots would make the run shorter.',
+    '95 % of the time was spent waiting for a free slot. More slots would shorten the run.',
   );
   assert.match(
     told([
@@ -74,7 +77,7 @@ test('too few slots, or something else that kept what was ready', () => {
       { name: 'b', from: 0, to: 10 },
       { name: 'late', needs: ['a'], from: 90, to: 100 },
     ])[1],
-    /^80 % of the time was spent waiting: other runs, a pause or their requirements kept/,
+    /^80 % of the time was spent waiting\. Ready modules were held up by other runs, a pause or/,
   );
 });
 
@@ -89,7 +92,10 @@ test('what had to be repeated, and what was spent on files, is said before all e
       { name: 'first', from: 0, to: 10 },
       { ...last, earlier: [{ from: 12, to: 70 }] },
     ]),
-    ['first last last', '58 % of the time went into executions of last that had to be repeated.'],
+    [
+      'first last last',
+      '58 % of the time was spent on executions of last that had to be repeated.',
+    ],
   );
   assert.deepEqual(
     told([
@@ -98,7 +104,7 @@ test('what had to be repeated, and what was spent on files, is said before all e
     ]),
     [
       'first last',
-      '60 % of the time went into fetching files: smaller ones, or a quicker network, would make the run shorter.',
+      '60 % of the time was spent fetching files. Smaller files or a faster network would shorten the run.',
     ],
   );
 });

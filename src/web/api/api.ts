@@ -93,7 +93,7 @@ type RefusalInit = Pick<ProblemJson, 'status' | 'detail' | 'hint' | 'problems'>;
 export function refusalOf(
   status: number,
   problem: RefusalInit | null | undefined,
-  text = 'The node said no, without a reason',
+  text = 'The node rejected the request without giving a reason',
 ): Refusal {
   return new Refusal(problem ?? { status, detail: text });
 }

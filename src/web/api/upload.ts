@@ -84,8 +84,10 @@ function send(
         ? resolve(request.response as Stored)
         : reject(refusalOf(request.status, request.response as ProblemJson | null)),
     );
-    request.addEventListener('error', () => reject(new TypeError('The connection broke')));
-    request.addEventListener('abort', () => reject(new DOMException('given up', 'AbortError')));
+    request.addEventListener('error', () => reject(new TypeError('The connection was lost')));
+    request.addEventListener('abort', () =>
+      reject(new DOMException('The upload was cancelled', 'AbortError')),
+    );
     request.addEventListener('loadend', () => signal.removeEventListener('abort', abort));
     signal.addEventListener('abort', abort);
     request.send(body);

@@ -157,7 +157,7 @@ export class LogReader {
 }
 
 function textOf(error: unknown): string {
-  return error instanceof Refusal ? error.message : 'The node did not answer.';
+  return error instanceof Refusal ? error.message : 'The node did not respond.';
 }
 
 export function logPath(run: string, module: string): string {

@@ -45,8 +45,8 @@ export function LogSearch({ reader }: { reader: LogReader }) {
     <search class="log-search">
       <input
         type="search"
-        aria-label="Find in the whole log"
-        placeholder="Find in the whole log"
+        aria-label="Search the log"
+        placeholder="Search the log"
         value={text}
         onInput={({ currentTarget }) => setQuery({ text: currentTarget.value })}
         onKeyDown={(event) => {
@@ -57,21 +57,21 @@ export function LogSearch({ reader }: { reader: LogReader }) {
         <>
           <button
             type="button"
-            aria-label="Earlier hit"
+            aria-label="Previous match"
             disabled={lines < 2}
             onClick={() => go(-1)}
           >
             ↑
           </button>
-          <button type="button" aria-label="Later hit" disabled={lines < 2} onClick={() => go(1)}>
+          <button type="button" aria-label="Next match" disabled={lines < 2} onClick={() => go(1)}>
             ↓
           </button>
           <span class="soft" role="status">
             {problem.value !== ''
               ? problem.value
               : found.value === undefined
-                ? 'Looking …'
-                : `${amount(count, 'hit')}${lines > 1 ? ` in ${grouped(lines)} lines` : ''}${at === -1 || lines < 2 ? '' : `, this is line ${grouped(lines - places.length + at + 1)}`}`}
+                ? 'Searching…'
+                : `${amount(count, 'match', 'matches')}${lines > 1 ? ` in ${grouped(lines)} lines` : ''}${at === -1 || lines < 2 ? '' : ` (${grouped(lines - places.length + at + 1)} of ${grouped(lines)})`}`}
           </span>
         </>
       )}

@@ -67,17 +67,17 @@ export function LogView({ run, module, title }: { run: string; module: string; t
         ref={box}
         onScroll={onScroll}
         role="region"
-        aria-label={`What ${title} printed`}
+        aria-label={`Logs of ${title}`}
         tabIndex={0}
       >
         {isWhole || blocks.length === 0 ? null : (
           <button type="button" class="link" onClick={() => void reader.earlier()}>
-            Earlier lines
+            Load earlier lines
           </button>
         )}
         {problem === '' ? null : <p class="reason">{problem}</p>}
         {blocks.length === 0 && problem === '' && !isLoading ? (
-          <p class="soft">It has printed nothing yet.</p>
+          <p class="soft">No output yet.</p>
         ) : null}
         {executions.map((execution, at) => {
           const { fence } = execution;
@@ -94,7 +94,7 @@ export function LogView({ run, module, title }: { run: string; module: string; t
       </div>
       {isLive ? null : (
         <button type="button" class="to-end" onClick={toEnd}>
-          To the end
+          Jump to end
         </button>
       )}
     </>
@@ -125,7 +125,7 @@ function draw({ fence, lines }: LogBlock): VNode {
               href={addressOf(place)}
               onClick={(event) => choose(event, place)}
               tabIndex={-1}
-              aria-label="Address of this line"
+              aria-label="Link to this line"
             />
             <Spans line={linesOf(text.slice(0, LINE_SHOWN))[0] ?? []} />
             {text.length > LINE_SHOWN ? ' …' : ''}

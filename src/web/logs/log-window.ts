@@ -225,9 +225,10 @@ function bytesOf(base64: string): Uint8Array {
 }
 
 const ends = {
-  node: (node: string) => `${node} was lost, and with it the rest of what it printed`,
-  dropped: (node: string) => `It was stopped on ${node}, or handed back`,
-  silent: (node: string) => `${node} does not answer: the rest cannot be read now`,
+  node: (node: string) => `Node ${node} was lost, along with the rest of this log`,
+  dropped: (node: string) => `The module was stopped or requeued on ${node}`,
+  silent: (node: string) =>
+    `Node ${node} is not responding, so the rest of this log is unavailable`,
 } as const;
 
 /** What happened between two executions, before the first one, or after the last. */
@@ -239,6 +240,6 @@ export function between(before: Execution | undefined, after: Execution | undefi
         ? ''
         : `Attempt ${before.attempt} failed${before.code === '' ? '' : ` (${before.code})`}`;
   if (after === undefined) return before?.lost === undefined ? '' : end;
-  if (end === '') return after.attempt > 1 ? `Attempt ${after.attempt}, on ${after.node}` : '';
-  return `${end}; again on ${after.node}`;
+  if (end === '') return after.attempt > 1 ? `Attempt ${after.attempt} on ${after.node}` : '';
+  return `${end}; restarted on ${after.node}`;
 }

@@ -11,26 +11,26 @@ export function AddMachine() {
   const added = nodes.value.filter(({ nodeId }) => before.size > 0 && !before.has(nodeId));
   const [command = 'skein'] = join?.commands ?? [];
   return (
-    <section class="part" aria-label="Add a machine">
+    <section class="part" aria-label="Add a node">
       <ol class="numbered">
         <li>
-          Type <code>skein key show</code> on a machine that is here. It prints the cluster key:
-          whoever has it is a member, so no page shows it.
+          Run <code>skein key show</code> on an existing node to print the cluster key. Anyone with
+          the key can join the cluster, so the web UI never shows it.
         </li>
         <li>
-          Install Skein on the new machine, and type there, with that key:
+          Install Skein on the new host and run this command there with the key:
           <pre>SKEIN_KEY=… {command}</pre>
         </li>
       </ol>
       <p role="status">
         {added.length === 0
-          ? 'Waiting for it …'
+          ? 'Waiting for the node to join…'
           : `✓ ${added.map(({ name }) => name).join(' and ')} joined`}
       </p>
       {added.length === 0 ? (
         <p class="soft">
-          If it does not come: it has another key, it is in a network from which this machine cannot
-          be reached, or a firewall closes the port.
+          If the node does not join, check that it has the same key, that it can reach this node
+          over the network, and that no firewall blocks the port.
         </p>
       ) : null}
     </section>

@@ -5,16 +5,16 @@ import { duration } from '../ui/format.ts';
 export type Machine = NodeListJson['nodes'][number];
 
 const roles = {
-  leader: '★ leads',
-  voter: '● votes',
+  leader: '★ leader',
+  voter: '● voter',
   standby: '○ standby',
-  worker: '· works',
+  worker: '· worker',
 } as const;
 const absences = {
   alive: '',
-  suspect: '? does not answer',
-  draining: '⏸ takes no new work',
-  dead: '✗ gone',
+  suspect: '? not responding',
+  draining: '⏸ draining',
+  dead: '✗ offline',
 } as const;
 
 export function isHere({ state }: Machine): boolean {
@@ -26,12 +26,10 @@ export function MachineHead({ node }: { node: Machine }) {
   return (
     <>
       <strong>{name}</strong>
-      {self ? <span class="soft"> (this one)</span> : null}
+      {self ? <span class="soft"> (this node)</span> : null}
       <span class={`role ${role}`}>{isHere(node) ? roles[role] : ''}</span>
       <span class={state === 'alive' ? '' : 'warning'}>{absences[state]}</span>
-      {isHere(node) ? null : (
-        <span class="soft line">last heard of {duration(lastSeenMs)} ago</span>
-      )}
+      {isHere(node) ? null : <span class="soft line">last seen {duration(lastSeenMs)} ago</span>}
     </>
   );
 }

@@ -44,7 +44,7 @@ export function MachineLanes() {
       ))}
       <li class="soft scale" aria-hidden="true">
         <span>10 min ago</span>
-        <span>★ led</span>
+        <span>★ leader</span>
         <span>now</span>
       </li>
     </ul>
@@ -152,10 +152,10 @@ function said(node: string, { bars, busy, led }: ActivityJson): string {
     .reduce((sum, { from, to }) => sum + Date.parse(to!) - Date.parse(from!), 0);
   const parts = [
     own.length === 0 && !isBusy ? 'idle' : '',
-    own.length === 0 ? '' : amount(own.length, 'long module'),
+    own.length === 0 ? '' : amount(own.length, 'long-running module'),
     failed === 0 ? '' : `${failed} of them failed`,
     isBusy ? 'short modules' : '',
-    ledMs === 0 ? '' : `led for ${duration(ledMs)}`,
+    ledMs === 0 ? '' : `leader for ${duration(ledMs)}`,
   ].filter((part) => part !== '');
   return `${node} in the last ten minutes: ${parts.join(', ')}`;
 }

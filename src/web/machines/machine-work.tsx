@@ -37,16 +37,16 @@ export function MachineWork({
         ))}
       </div>
       {chosen === '' || lit === 0 ? null : (
-        <p class="lit">{amount(lit, 'module')} of the run that you chose</p>
+        <p class="lit">{amount(lit, 'module')} of the selected run</p>
       )}
-      {work.count === 0 ? <p class="soft">Nothing runs here.</p> : null}
-      <ul aria-label="What runs here" hidden={work.count === 0}>
+      {work.count === 0 ? <p class="soft">No running modules.</p> : null}
+      <ul aria-label="Running modules" hidden={work.count === 0}>
         {modules.slice(0, MODULES_SHOWN).map((one) => (
           <li key={`${one.runId} ${one.module}`} class={isLit(one) ? 'lit' : ''}>
             <Link to={`/runs/${one.shortId}?module=${encodeURIComponent(one.module)}`}>
               {one.run} / {one.title ?? one.module}
             </Link>{' '}
-            <span class="soft">begun {ago(one.startedAt, now.value)}</span>
+            <span class="soft">started {ago(one.startedAt, now.value)}</span>
           </li>
         ))}
         {work.count > MODULES_SHOWN ? (

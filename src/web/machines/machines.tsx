@@ -28,13 +28,13 @@ export function Machines() {
   return (
     <main>
       <div class="row">
-        <h1>Machines</h1>
+        <h1>Nodes</h1>
         <button
           type="button"
           aria-expanded={isAdding}
           onClick={() => setQuery({ add: isAdding ? '' : 'yes' })}
         >
-          Add a machine
+          Add a node
         </button>
         <ChooseRun />
       </div>
@@ -87,16 +87,16 @@ function Apart() {
   };
   const names = apart.nodes.map(({ name }) => name).join(', ');
   return (
-    <section class="warning" aria-label="Out of reach">
+    <section class="warning" aria-label="Unreachable nodes">
       <p>
         {apart.yields
-          ? `Runs are left to ${names}, out of reach, where they may go on.`
-          : `${names}, out of reach, may still execute what only one machine may.`}
+          ? `Unreachable: ${names}. Runs are on hold here because they may be continuing on the other side of the partition.`
+          : `Unreachable: ${names}. An unreachable node may still be running an exclusive module.`}
       </p>
       <div class="row">
         {apart.yields ? (
           <button type="button" onClick={() => void say('cluster:recover')}>
-            They are gone for good: go on with all runs
+            Confirm permanent loss and continue all runs
           </button>
         ) : (
           apart.nodes.map(({ nodeId, name }) => (
@@ -105,7 +105,7 @@ function Apart() {
               type="button"
               onClick={() => void say(`nodes/${encodeURIComponent(nodeId)}:vouch`)}
             >
-              I have seen that {name} is off
+              Confirm that {name} is off
             </button>
           ))
         )}
@@ -126,14 +126,14 @@ function ChooseRun() {
   if (live.length === 0 && chosen === '') return null;
   return (
     <label>
-      Light up{' '}
+      Highlight run{' '}
       <select
         value={chosen}
         onChange={(event) => setQuery({ run: event.currentTarget.value }, true)}
       >
-        <option value="">no run</option>
+        <option value="">None</option>
         {live.some(({ shortId }) => shortId === chosen) || chosen === '' ? null : (
-          <option value={chosen}>{chosen}, which has ended</option>
+          <option value={chosen}>{chosen} (finished)</option>
         )}
         {live.map(({ shortId, name }) => (
           <option key={shortId} value={shortId}>
@@ -167,7 +167,7 @@ function Details({ node, everyMs }: { node: Machine; everyMs: number }) {
       <MachineWork node={node} everyMs={everyMs} chosen={query('run')} />
       <div class="row">
         <button type="button" onClick={() => void drain()}>
-          {state === 'draining' ? 'Give it work again' : 'Give it no new work'}
+          {state === 'draining' ? 'Undrain' : 'Drain'}
         </button>
       </div>
       {fault.value === '' ? null : (
@@ -193,8 +193,8 @@ function Loss({ nodeId, name }: { nodeId: string; name: string }) {
   const found = loss.value;
   return (
     <details onToggle={(event) => void look(event.currentTarget.open)}>
-      <summary>If {name} died now</summary>
-      {found === undefined ? <p class="soft">Looking …</p> : null}
+      <summary>What if {name} fails?</summary>
+      {found === undefined ? <p class="soft">Loading…</p> : null}
       {typeof found === 'string' ? <p class="reason">{found}</p> : null}
       {typeof found === 'object' ? (
         <ul class="loss">
@@ -203,7 +203,7 @@ function Loss({ nodeId, name }: { nodeId: string; name: string }) {
           ))}
         </ul>
       ) : null}
-      <Link to={`/simulator?kill=${nodeId}`}>Play it through</Link>
+      <Link to={`/simulator?kill=${nodeId}`}>Simulate this failure</Link>
     </details>
   );
 }

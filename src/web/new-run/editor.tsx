@@ -49,7 +49,7 @@ export function Editor({
         />
       </div>
       {problems.length === 0 ? null : (
-        <ol class="problems" aria-label="What is wrong">
+        <ol class="problems" aria-label="Errors">
           {problems.map((problem) => (
             <li key={`${problem.line} ${problem.column} ${problem.message}`}>
               <Problem problem={problem} line={lines[problem.line - 1]} show={show} />

@@ -2,7 +2,7 @@
 export const example = `name: hello
 modules:
   words:
-    description: Says what the next step works on
+    description: Lists the words to greet with
     run: echo 'words=["hello","hola","bonjour"]' >> "$SKEIN_OUTPUT"
   greet:
     needs: [words]
@@ -12,5 +12,5 @@ modules:
     run: echo "$WORD from $SKEIN_NODE"
   end:
     needs: [greet]
-    run: echo "all have greeted"
+    run: echo "all greetings sent"
 `;

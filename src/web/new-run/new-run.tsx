@@ -37,11 +37,11 @@ export function NewRun() {
       <h1>New run</h1>
       {earlier.value === '' ? null : (
         <p class="soft">
-          With the text and the values of{' '}
+          Prefilled with the pipeline and parameters of run{' '}
           <Link to={`/runs/${earlier.value}`}>
             <code>{earlier.value.split('-')[0]}</code>
           </Link>
-          , to be changed as you like.
+          .
         </p>
       )}
       <section class="part" aria-labelledby="pipeline">
@@ -62,10 +62,10 @@ export function NewRun() {
           </label>
           {text.value === '' ? (
             <button type="button" onClick={() => setText(example, '')}>
-              Take an example
+              Load an example
             </button>
           ) : null}
-          <span class="soft">or drop it here, or paste its text</span>
+          <span class="soft">or drop a file here, or paste a pipeline</span>
         </div>
         <Editor
           text={text.value}
@@ -74,7 +74,7 @@ export function NewRun() {
         />
         {known !== undefined && known.problemsCount > known.problems.length ? (
           <p class="soft">
-            and {amount(known.problemsCount - known.problems.length, 'more problem')}
+            and {amount(known.problemsCount - known.problems.length, 'more error')}
           </p>
         ) : null}
       </section>
@@ -124,7 +124,7 @@ function Form({ known }: { known: PipelineCheckJson }) {
       <Ahead known={known} />
       <div class="row">
         <button type="submit" class="main" disabled={missing.value !== '' || isStarting.value}>
-          {isStarting.value ? 'Starting …' : 'Start'}
+          {isStarting.value ? 'Starting…' : 'Start'}
         </button>
         <span class="soft" role="status">
           {missing.value}
@@ -140,7 +140,7 @@ function Earlier() {
   if (newest.length === 0) return null;
   return (
     <section class="part" aria-labelledby="earlier">
-      <h2 id="earlier">Or begin with an earlier run</h2>
+      <h2 id="earlier">Or start from a previous run</h2>
       <ul>
         {newest
           .toReversed()

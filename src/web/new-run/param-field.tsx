@@ -14,11 +14,11 @@ export function ParamField({ param }: { param: PipelineParamJson }) {
     <div class={`field ${type}`}>
       <label for={`param-${name}`}>
         {name}
-        {required ? <span class="soft"> (needed)</span> : null}
+        {required ? <span class="soft"> (required)</span> : null}
       </label>
       <Control param={param} about={about} />
       <p id={about} class="soft">
-        {[description, boundsOf(param), isFiles && usual !== null ? `Usually ${usual}` : '']
+        {[description, boundsOf(param), isFiles && usual !== null ? `Default: ${usual}` : '']
           .filter((part) => part !== '')
           .join(' · ')}
       </p>
@@ -108,7 +108,7 @@ function FileControl({
       />
       {param.type === 'files' ? (
         <label class="soft">
-          or a whole folder{' '}
+          or a directory{' '}
           <input
             type="file"
             ref={(input) => input?.setAttribute('webkitdirectory', '')}
@@ -132,12 +132,12 @@ function Progress({ name, files }: { name: string; files: SentFiles }) {
     );
   return value === undefined ? (
     <p>
-      <progress aria-label={`Sending ${name}`} value={sent} max={Math.max(1, total)} />{' '}
+      <progress aria-label={`Uploading ${name}`} value={sent} max={Math.max(1, total)} />{' '}
       {bytes(sent)} of {bytes(total)}
     </p>
   ) : (
     <p>
-      <span aria-hidden="true">✓</span> {what} is here, {bytes(total)}
+      <span aria-hidden="true">✓</span> {what} uploaded ({bytes(total)})
     </p>
   );
 }

@@ -10,17 +10,17 @@ export function Ahead({ known }: { known: PipelineCheckJson }) {
   return (
     <section aria-labelledby="ahead">
       <h2 id="ahead">
-        {known.name}: {amount(modules, 'step')}
+        {known.name}: {amount(modules, 'module')}
       </h2>
       {unplaced.map((group) => (
         <p key={group.text} class="warning">
-          <span aria-hidden="true">!</span> {namesOf(group.modules, group.count)}: {group.text}. It
-          would wait.
+          <span aria-hidden="true">!</span> {namesOf(group.modules, group.count)}: {group.text}. The
+          run would wait.
         </p>
       ))}
       <Group known={known} />
       {assumedTools.length === 0 ? null : (
-        <p class="soft">The machines look for {assumedTools.join(', ')} when the run starts.</p>
+        <p class="soft">Nodes will check for {assumedTools.join(', ')} when the run starts.</p>
       )}
       <ol class="waves">
         {Array.from(byWave, ([wave, members]) => (
@@ -32,7 +32,7 @@ export function Ahead({ known }: { known: PipelineCheckJson }) {
         ))}
       </ol>
       {modules > steps.length ? (
-        <p class="soft">and {amount(modules - steps.length, 'more step')}</p>
+        <p class="soft">and {amount(modules - steps.length, 'more module')}</p>
       ) : null}
       <Last name={known.name} />
     </section>
@@ -44,7 +44,7 @@ function Step({ step }: { step: PipelineCheckJson['steps'][number] }) {
   const notes = [
     items === undefined ? '' : items === null ? 'for each item' : `× ${grouped(items)}`,
     skipped ? 'skipped' : node === undefined ? '' : `on ${node}`,
-    bytesToMove === 0 ? '' : `${bytes(bytesToMove)} to move`,
+    bytesToMove === 0 ? '' : `${bytes(bytesToMove)} to transfer`,
     termsText(step),
   ].filter((text) => text !== '');
   return (
@@ -63,11 +63,11 @@ function Group({ known: { concurrency } }: { known: PipelineCheckJson }) {
       run.finishedAt === null && run.concurrency?.group.toLowerCase() === group.toLowerCase(),
   );
   return other === undefined ? (
-    <p class="soft">One run of group {group} at a time; none is under way.</p>
+    <p class="soft">Concurrency group {group} allows one run at a time. None is in progress.</p>
   ) : (
     <p class="warning">
-      <span aria-hidden="true">!</span> It would {cancelInProgress ? 'cancel' : 'wait for'}{' '}
-      {other.name} <code>{other.shortId}</code> of group {group}.
+      <span aria-hidden="true">!</span> This run would {cancelInProgress ? 'cancel' : 'wait for'}{' '}
+      {other.name} <code>{other.shortId}</code> in concurrency group {group}.
     </p>
   );
 }
@@ -77,7 +77,7 @@ function Last({ name }: { name: string }) {
   if (last === undefined) return null;
   const ms =
     Date.parse(last.finishedAt ?? '') - Date.parse(last.startedAt ?? last.submittedAt ?? '');
-  return <p class="soft">The last one that succeeded took {duration(ms)}.</p>;
+  return <p class="soft">The last successful run took {duration(ms)}.</p>;
 }
 
 function namesOf(names: readonly string[], count: number): string {

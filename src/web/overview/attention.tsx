@@ -47,13 +47,13 @@ export function Needs() {
       .filter(({ stuck }) => stuck === true)
       .map(({ summary, count, runs: held }) => (
         <li key={summary}>
-          {amount(count, 'module')} of{' '}
+          {amount(count, 'module')} in{' '}
           <Link to={`/runs/${held[0]!.shortId}?module=${encodeURIComponent(held[0]!.modules[0]!)}`}>
             {held[0]!.name} <code>{held[0]!.shortId}</code>
           </Link>{' '}
-          cannot run anywhere: {summary}{' '}
+          cannot run on any node: {summary}{' '}
           <Link to="/machines?add=yes" class="button">
-            Add a machine
+            Add a node
           </Link>
         </li>
       )),
@@ -62,7 +62,7 @@ export function Needs() {
   if (list.length === 0) return null;
   return (
     <section class="needs" aria-labelledby="needs">
-      <h2 id="needs">Needs you</h2>
+      <h2 id="needs">Needs attention</h2>
       <ul>{list}</ul>
       {refused.value === '' ? null : (
         <p role="alert" class="reason">
@@ -78,8 +78,8 @@ function queueNeeds(): ComponentChildren[] {
   if (paused === null || paused === undefined) return [];
   return [
     <li key="queue">
-      The queue is paused{paused.reason === '' ? '' : `: ${paused.reason}`}. Nothing new begins.{' '}
-      <Remedy path="queue:resume">Go on</Remedy>
+      The queue is paused{paused.reason === '' ? '' : `: ${paused.reason}`}. No new modules will
+      start. <Remedy path="queue:resume">Resume</Remedy>
     </li>,
   ];
 }
@@ -88,10 +88,9 @@ function voterNeeds(): ComponentChildren[] {
   const missing = (status.value?.voters ?? []).filter(({ alive }) => !alive);
   return missing.map(({ nodeId, name }) => (
     <li key={nodeId}>
-      <strong>{name}</strong> votes and does not answer: start it again, or let another machine take
-      its place{' '}
+      Voter <strong>{name}</strong> is not responding. Restart it, or add a node to replace it.{' '}
       <Link to="/machines?add=yes" class="button">
-        Add a machine
+        Add a node
       </Link>
     </li>
   ));
@@ -101,7 +100,7 @@ function troubles(): ComponentChildren[] {
   return (status.value?.troubles ?? []).map(({ nodeId, name, code, text, forMs }) => (
     <li key={`${nodeId} ${code}`}>
       <strong>{name}</strong>: {text} <span class="soft">for {duration(forMs)}</span>{' '}
-      <Remedy path={`nodes/${nodeId}:drain`}>Give it no new work</Remedy>
+      <Remedy path={`nodes/${nodeId}:drain`}>Drain</Remedy>
     </li>
   ));
 }
@@ -117,13 +116,13 @@ function fullDisks(): ComponentChildren[] {
     )
     .map(({ nodeId, name, diskFree = 0, self }) => (
       <li key={`disk ${nodeId}`}>
-        The disk of <strong>{name}</strong> is nearly full: {bytes(diskFree)} are free{' '}
+        The disk on <strong>{name}</strong> is nearly full ({bytes(diskFree)} free).{' '}
         {self ? (
           <Remedy path="blobs:gc" body={{}}>
-            Remove what no run needs
+            Delete unused files
           </Remedy>
         ) : (
-          <Remedy path={`nodes/${nodeId}:drain`}>Give it no new work</Remedy>
+          <Remedy path={`nodes/${nodeId}:drain`}>Drain</Remedy>
         )}
       </li>
     ));
@@ -144,9 +143,9 @@ function failures(known: readonly RunSummaryJson[]): ComponentChildren[] {
         <Link to={`/runs/${shortId}`}>
           {name} <code>{shortId}</code>
         </Link>{' '}
-        failed: {amount(modules.failed, 'module')} of {grouped(modules.total)}{' '}
+        failed ({grouped(modules.failed)} of {amount(modules.total, 'module')}){' '}
         <Remedy path={`runs/${runId}:rerun`} body={{ failedOnly: true }}>
-          Run what failed again
+          Rerun failed
         </Remedy>
       </li>
     ));

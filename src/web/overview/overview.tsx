@@ -22,17 +22,17 @@ export function Now() {
     <main>
       <Parts>{({ Needs }) => <Needs />}</Parts>
       <section aria-labelledby="runs">
-        <h1 id="runs">{live.length > 0 ? `${amount(live.length, 'run')} under way` : 'Runs'}</h1>
+        <h1 id="runs">{live.length > 0 ? `${amount(live.length, 'run')} in progress` : 'Runs'}</h1>
         {known.length === 0 ? <Welcome /> : null}
         {live.length > 0 ? <List runs={live} /> : <List runs={ended.slice(0, ENDED_SHOWN)} />}
       </section>
       <section aria-labelledby="machines">
-        <h2 id="machines">Machines</h2>
+        <h2 id="machines">Nodes</h2>
         <Parts>{({ MachineLanes }) => <MachineLanes />}</Parts>
       </section>
       {live.length === 0 || ended.length === 0 ? null : (
         <section aria-labelledby="ended">
-          <h2 id="ended">Ended</h2>
+          <h2 id="ended">Recently finished</h2>
           <List runs={ended.slice(0, ENDED_SHOWN)} />
         </section>
       )}

@@ -60,8 +60,8 @@ export function Pipelines({ chosen }: { chosen: string }) {
           onClick={() => setQuery({ pipelines: isWhole ? '' : 'all' })}
         >
           {isWhole
-            ? `Only the ${FEW} that ran last`
-            : `All ${amount(Math.min(MANY, groupsCount), 'pipeline')}`}
+            ? `Show only the ${FEW} most recent`
+            : `Show all ${amount(Math.min(MANY, groupsCount), 'pipeline')}`}
         </button>
       ) : null}
     </section>
@@ -72,7 +72,7 @@ function Pipeline({ group, isChosen }: { group: RunGroupJson; isChosen: boolean 
   const { name, count, succeeded, failed, succeededMs } = group;
   const words = [
     amount(count, 'run'),
-    ...(failed > 0 ? [`${Math.round((100 * failed) / count) || 'below 1'} % failed`] : []),
+    ...(failed > 0 ? [`${Math.round((100 * failed) / count) || 'under 1'} % failed`] : []),
     ...(succeeded > 0 ? [`${duration(succeededMs / succeeded)} on average`] : []),
   ];
   return (
@@ -103,7 +103,7 @@ function Bars({ name, runs: past }: { name: string; runs: readonly Past[] }) {
     (next?.firstElementChild as HTMLElement | null | undefined)?.focus();
   };
   return (
-    <ol class="past" aria-label={`Last runs of ${name}`} onKeyDown={onKeyDown}>
+    <ol class="past" aria-label={`Recent runs of ${name}`} onKeyDown={onKeyDown}>
       {past.map((run, index) => {
         const state = stateOfRun(run);
         const [sign, word] = stateSigns[state];

@@ -54,18 +54,18 @@ function Pause({ queue: { paused }, changed }: { queue: QueueJson; changed: () =
         <>
           <input
             name="reason"
-            aria-label="Why it is paused"
-            placeholder="Why (others will read it)"
+            aria-label="Reason for pausing"
+            placeholder="Reason (visible to others)"
             maxLength={1024}
           />
           <button type="submit">Pause the queue</button>
-          <span class="soft">Nothing new begins then; what runs goes on.</span>
+          <span class="soft">Running modules continue, but no new ones start.</span>
         </>
       ) : (
         <>
           <strong>⏸ Paused {ago(paused.at, now.value)}</strong>
           <span>{paused.reason}</span>
-          <button type="submit">Go on</button>
+          <button type="submit">Resume</button>
         </>
       )}
       {fault.value === '' ? null : (
@@ -80,18 +80,18 @@ function Pause({ queue: { paused }, changed }: { queue: QueueJson; changed: () =
 function Sums({ queue }: { queue: QueueJson }) {
   const { runs, modules, slots, oldest, priorities } = queue;
   return (
-    <section aria-label="In all">
+    <section aria-label="Summary">
       <p>
-        {amount(runs, 'run')} under way: {amount(modules.claimed, 'module')} running,{' '}
-        {grouped(modules.ready)} ready, {grouped(modules.waiting)} waiting for others. {slots.free}{' '}
-        of {amount(slots.total, 'slot')} free.
+        {amount(runs, 'run')} in progress: {amount(modules.claimed, 'module')} running,{' '}
+        {grouped(modules.ready)} ready, {grouped(modules.waiting)} waiting for dependencies.{' '}
+        {slots.free} of {amount(slots.total, 'slot')} free.
       </p>
       {oldest === null ? null : (
         <p>
           <Link to={`/runs/${oldest.shortId}?module=${encodeURIComponent(oldest.module)}`}>
             {oldest.title ?? oldest.module} <code>{oldest.shortId}</code>
           </Link>{' '}
-          has been ready for longest:{' '}
+          has been queued the longest:{' '}
           {duration(Math.max(0, now.value - Date.parse(oldest.since ?? '')))}
         </p>
       )}
@@ -100,7 +100,7 @@ function Sums({ queue }: { queue: QueueJson }) {
           {priorities
             .map(
               ({ priority, ready, waiting, claimed }) =>
-                `Priority ${priority}: ${grouped(claimed)} running, ${grouped(ready + waiting)} to come`,
+                `Priority ${priority}: ${grouped(claimed)} running, ${grouped(ready + waiting)} pending`,
             )
             .join(' · ')}
         </p>
@@ -113,9 +113,9 @@ function Waits({ waits, ready }: { waits: QueueExplanationJson; ready: number })
   const { groups, runs, explainedRuns } = waits;
   return (
     <section aria-labelledby="waits">
-      <h2 id="waits">Who waits for what</h2>
+      <h2 id="waits">Waiting modules</h2>
       {groups.length === 0 && ready === 0 ? (
-        <p class="soft">Nothing that could run waits.</p>
+        <p class="soft">No ready modules are waiting.</p>
       ) : null}
       <ul class="waits">
         {groups.map(({ summary, count, runs: named, runsCount }, index) => (
@@ -142,8 +142,8 @@ function Waits({ waits, ready }: { waits: QueueExplanationJson; ready: number })
       </ul>
       {runs > explainedRuns ? (
         <p class="soft">
-          These are of the {explainedRuns} oldest runs; {amount(runs - explainedRuns, 'more run')}{' '}
-          have modules that are ready.
+          Showing the {explainedRuns} oldest runs. Not shown:{' '}
+          {amount(runs - explainedRuns, 'more run')} with ready modules.
         </p>
       ) : null}
     </section>
@@ -154,13 +154,13 @@ function Limits({ queue: { limits, limitsCount } }: { queue: QueueJson }) {
   if (limits.length === 0) return null;
   return (
     <section aria-labelledby="limits">
-      <h2 id="limits">Who holds which mutex or limit</h2>
+      <h2 id="limits">Mutexes and limits</h2>
       <ul class="waits">
         {limits.map(({ key, max, held, holders }) => (
           <li key={key}>
             <strong>{key}</strong>{' '}
             <span class="soft">
-              {max === 1 ? 'a mutex' : `${held} of ${max === 0 ? '?' : max} held`}
+              {max === 1 ? 'mutex' : `${held} of ${max === 0 ? '?' : max} held`}
             </span>
             <ul class="of">
               {holders.map(({ runId, module, node, text }) => (
@@ -207,7 +207,7 @@ function PausedRuns({ queue, changed }: { queue: QueueJson; changed: () => void 
               type="button"
               onClick={() => void write(`runs/${runId}:resume`).then(changed, () => undefined)}
             >
-              Go on
+              Resume
             </button>
           </li>
         ))}

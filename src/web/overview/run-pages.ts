@@ -24,10 +24,10 @@ export interface RunFilter {
 }
 
 export const periods: Readonly<Record<string, readonly [text: string, ms: number]>> = {
-  '10min': ['the last 10 minutes', 600_000],
-  '1h': ['the last hour', 3_600_000],
-  '1d': ['the last day', 86_400_000],
-  '7d': ['the last week', 7 * 86_400_000],
+  '10min': ['Last 10 minutes', 600_000],
+  '1h': ['Last hour', 3_600_000],
+  '1d': ['Last 24 hours', 86_400_000],
+  '7d': ['Last 7 days', 7 * 86_400_000],
 };
 
 export interface FoundRuns {

@@ -32,7 +32,7 @@ export function Runs() {
       {found === undefined ? (
         <p aria-busy="true" />
       ) : found.count === 0 ? (
-        <p class="soft">No run fits.</p>
+        <p class="soft">No matching runs.</p>
       ) : (
         <LongList
           label="Runs"
@@ -53,7 +53,7 @@ export function Runs() {
 function Filters({ filter, found }: { filter: RunFilter; found: FoundRuns | undefined }) {
   const { find, name, phase, since } = filter;
   return (
-    <div class="filters" role="group" aria-label="Which runs">
+    <div class="filters" role="group" aria-label="Run filters">
       {name === '' ? null : (
         <button
           type="button"
@@ -78,17 +78,17 @@ function Filters({ filter, found }: { filter: RunFilter; found: FoundRuns | unde
         ))}
       <input
         type="search"
-        aria-label="Find runs by name or id"
-        placeholder="Find a run"
+        aria-label="Search runs by name or ID"
+        placeholder="Search runs"
         value={find}
         onInput={(event) => setQuery({ find: event.currentTarget.value.trimStart() })}
       />
       <select
-        aria-label="Submitted when"
+        aria-label="Time range"
         value={since}
         onChange={(event) => setQuery({ since: event.currentTarget.value }, true)}
       >
-        <option value="">at any time</option>
+        <option value="">Any time</option>
         {Object.entries(periods).map(([word, [text]]) => (
           <option key={word} value={word}>
             {text}

@@ -27,29 +27,27 @@ export function Welcome() {
     .map(([name, version]) => `${name} ${version}`.trim());
   return (
     <div class="welcome">
-      <p>
-        Nothing has run yet. This machine is ready: {[amount(slots, 'slot'), ...found].join(', ')}.
-      </p>
+      <p>No runs yet. This node is ready: {[amount(slots, 'slot'), ...found].join(', ')}.</p>
       <ul class="ways">
         <li>
           <button type="button" class="main" onClick={() => void runExample()}>
             Run an example
           </button>
-          <span class="soft">Five small steps that greet you</span>
+          <span class="soft">A small pipeline that prints greetings</span>
         </li>
         <li>
           <Link to="/new" class="button">
             New run
           </Link>
           <span class="soft">
-            Drop a pipeline, or type <code>skein run FILE</code>
+            Upload a pipeline, or use <code>skein run FILE</code>
           </span>
         </li>
         <li>
           <Link to="/machines?add=yes" class="button">
-            Add a machine
+            Add a node
           </Link>
-          <span class="soft">It works with this one</span>
+          <span class="soft">Spread runs across more hosts</span>
         </li>
       </ul>
       {fault.value === '' ? null : (

@@ -48,12 +48,6 @@ export function AllView({
     }
   };
   return (
-    <Picture
-      label="All modules, a square each"
-      model={model}
-      chosen={chosen}
-      make={make}
-      paint={paint}
-    />
+    <Picture label="Grid of all modules" model={model} chosen={chosen} make={make} paint={paint} />
   );
 }

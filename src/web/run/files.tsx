@@ -98,7 +98,7 @@ function Folder({
       <Pictures files={inside.value} />
       {inside.value.length === 0 ? null : (
         <details>
-          <summary>One by one</summary>
+          <summary>Individual files</summary>
           <ul>
             {inside.value.map(({ cid: own, name, size: length }) => (
               <li key={name}>

@@ -130,13 +130,13 @@ export function advice(model: RunModel, times: Times, path: readonly number[]): 
   if (largest < SHARE_MIN * (end - begin)) return undefined;
   if (largest === fetchedMs)
     return {
-      text: `${share(fetchedMs)} went into fetching files`,
+      text: `${share(fetchedMs)} was spent fetching files`,
       name: '',
-      rest: ': smaller ones, or a quicker network, would make the run shorter.',
+      rest: '. Smaller files or a faster network would shorten the run.',
     };
   if (largest === againMs)
     return {
-      text: `${share(againMs)} went into executions of `,
+      text: `${share(againMs)} was spent on executions of `,
       name: [...again].toSorted(([, a], [, b]) => b - a)[0]![0],
       rest: ' that had to be repeated.',
     };
@@ -146,24 +146,24 @@ export function advice(model: RunModel, times: Times, path: readonly number[]): 
       name: '',
       rest:
         load.queuedMs(waits) > waitedMs / 2
-          ? ' for a free slot: more slots would make the run shorter.'
-          : ': other runs, a pause or their requirements kept modules that were ready.',
+          ? ' for a free slot. More slots would shorten the run.'
+          : '. Ready modules were held up by other runs, a pause or their own requirements.',
     };
   const spans = executions.map((execution) => [from[execution]!, to[execution]!] as const);
   const isAlone = load.during(spans) < ALONE_MAX;
-  const text = `${share(ms)} went into `;
+  const text = `${share(ms)} was spent in `;
   if (executions.length > 1)
     return {
       text,
       name,
-      rest: `, ${grouped(executions.length)} of them one after the other.`,
+      rest: `, a chain of ${grouped(executions.length)} modules that ran in sequence.`,
     };
   return {
     text,
     name: model.titles[executions[0]!]!,
     rest: isAlone
-      ? ', alone on one slot: in parts, it could use the others.'
-      : ': nothing else makes the run shorter before it does.',
+      ? ', which ran alone on one slot. Splitting it up would let it use the other slots.'
+      : '. Speed up this module first to shorten the run.',
   };
 }
 

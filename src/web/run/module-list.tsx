@@ -9,7 +9,7 @@ import { query, setQuery } from '../route.ts';
 import { stateOf, type RunModel } from './run-model.ts';
 import { duration } from '../ui/format.ts';
 
-const columns = ['module', 'state', 'machine', 'time'];
+const columns = ['module', 'state', 'node', 'duration'];
 
 export function ModuleList({
   model,

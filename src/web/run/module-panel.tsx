@@ -18,7 +18,7 @@ export function ModulePanel({ run, model, name }: { run: string; model: RunModel
   if (position === undefined)
     return (
       <aside class="panel">
-        <p class="reason">This run has no module called {name}.</p>
+        <p class="reason">This run has no module named {name}.</p>
       </aside>
     );
   const state = stateOf(model.phases[position]!);
@@ -42,7 +42,7 @@ export function ModulePanel({ run, model, name }: { run: string; model: RunModel
         </button>
       </div>
       <p>
-        <Badge state={state} /> {hasRun ? `${state === 'running' ? 'on' : 'was on'} ${node}` : ''}{' '}
+        <Badge state={state} /> {hasRun ? `${state === 'running' ? 'on' : 'ran on'} ${node}` : ''}{' '}
         <span class="soft">{timeOf(model, position)}</span>
       </p>
       {terms === '' ? null : <p class="soft">{terms}</p>}
@@ -56,9 +56,9 @@ export function ModulePanel({ run, model, name }: { run: string; model: RunModel
       {hasRun ? (
         <>
           <div class="row">
-            <h3>Log</h3>
+            <h3>Logs</h3>
             <a href={`/api/v1/${logPath(run, name)}`} download={`${name}.log`}>
-              whole log
+              Download
             </a>
           </div>
           <LogView key={name} run={run} module={name} title={title} />
@@ -74,7 +74,7 @@ function Why({ run, module }: { run: string; module: string }) {
   if (known === undefined) return null;
   return (
     <div class="why">
-      <h3>Why it is not running</h3>
+      <h3>Why this module is waiting</h3>
       <p>{known.summary}</p>
       {known.nodes.length === 0 ? null : (
         <ul>
@@ -102,10 +102,10 @@ function Result({ run, module }: { run: string; module: string }) {
       ) : known.note === '' ? null : (
         <p>{known.note}</p>
       )}
-      {memory === '' ? null : <p class="soft">It {memory}.</p>}
+      {memory === '' ? null : <p class="soft">This module {memory}.</p>}
       {!hasFiles ? null : (
         <>
-          <h3>Files</h3>
+          <h3>Artifacts</h3>
           <FileList files={known.files} />
         </>
       )}

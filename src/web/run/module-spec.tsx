@@ -1,13 +1,13 @@
 /** What a module was told to do. */
 import { useSignal } from '@preact/signals';
 import { useAnswer } from '../api/use-query.ts';
-import { amount, duration } from '../ui/format.ts';
+import { duration } from '../ui/format.ts';
 
 export function Told({ run, module }: { run: string; module: string }) {
   const isOpen = useSignal(false);
   return (
     <details class="told" onToggle={({ currentTarget }) => (isOpen.value = currentTarget.open)}>
-      <summary>Command and variables</summary>
+      <summary>Command and environment</summary>
       {isOpen.value ? <Inside run={run} module={module} /> : null}
     </details>
   );
@@ -33,14 +33,14 @@ function Inside({ run, module }: { run: string; module: string }) {
         {inputs.map(({ variable, from }) => (
           <div key={variable}>
             <dt>{variable}</dt>
-            <dd>files of {from}</dd>
+            <dd>files from {from}</dd>
           </div>
         ))}
       </dl>
       <p class="soft">
-        {amount(attempts, 'attempt')},{' '}
-        {timeoutMs === 0 ? 'no limit of time' : `each ${duration(timeoutMs)} at most`},{' '}
-        {duration(graceMs)} to tidy up when it is stopped
+        Max attempts: {attempts} · Timeout:{' '}
+        {timeoutMs === 0 ? 'none' : `${duration(timeoutMs)} per attempt`} · Grace period:{' '}
+        {duration(graceMs)}
       </p>
     </>
   );

@@ -3,7 +3,7 @@ import { stateOf, states, type RunModel } from './run-model.ts';
 
 /** By the word in the address; '' is that of the pipeline. */
 export const orders = {
-  '': 'As written',
+  '': 'Pipeline order',
   state: 'Failed first',
   time: 'Slowest first',
   start: 'Latest first',

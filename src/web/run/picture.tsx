@@ -106,7 +106,7 @@ export function Picture<Kind extends Places>({
       <div
         class="painted"
         role="application"
-        aria-label={`${label}. Arrow keys go from module to module, Enter opens one.`}
+        aria-label={`${label}. Use the arrow keys to move between modules and Enter to open one.`}
         tabIndex={0}
         onKeyDown={onKeyDown}
       >
@@ -178,7 +178,7 @@ function Named({
   if (painted === undefined)
     return (
       <p class="named soft" role="status">
-        Point at a module to see its name, click to open it.
+        Hover over a module to see its name. Click to open it.
       </p>
     );
   const module = moduleOf(painted);

@@ -60,7 +60,7 @@ export function Run({ id }: { id: string }) {
         ) : null}
         <Tabs />
         <Filters model={model} within={within} />
-        {positions.length === 0 ? <p class="soft">No module fits.</p> : null}
+        {positions.length === 0 ? <p class="soft">No matching modules.</p> : null}
         <View
           model={model}
           isLive={run.finishedAt === null}
@@ -89,7 +89,7 @@ function membersOf(model: RunModel, key: string): readonly number[] {
 const Pictures = late(() => import('./pictures.tsx'));
 const ModulePart = late(() => import('./module-panel.tsx'));
 
-const views = { list: 'List', steps: 'Steps', time: 'Time', all: 'All' } as const;
+const views = { list: 'List', steps: 'Dependencies', time: 'Timeline', all: 'Grid' } as const;
 type ViewName = keyof typeof views;
 
 function viewName(): ViewName {
@@ -110,7 +110,7 @@ function Tabs() {
     document.getElementById(`tab-${names[next]}`)?.focus();
   };
   return (
-    <div class="tabs" role="tablist" aria-label="Ways to look at the modules">
+    <div class="tabs" role="tablist" aria-label="Module views">
       {names.map((name) => (
         <button
           key={name}
@@ -186,7 +186,7 @@ function Filters({
   const state = query('state');
   const step = query('step');
   return (
-    <div class="filters" role="group" aria-label="Which modules">
+    <div class="filters" role="group" aria-label="Module filters">
       {within === undefined ? null : (
         <button
           type="button"
@@ -214,14 +214,14 @@ function Filters({
         ))}
       <input
         type="search"
-        aria-label="Find modules by name"
-        placeholder="Find a module"
+        aria-label="Search modules by name"
+        placeholder="Search modules"
         value={query('find')}
         onInput={(event) => setQuery({ find: event.currentTarget.value })}
       />
       {viewName() === 'list' ? (
         <select
-          aria-label="Order"
+          aria-label="Sort order"
           value={query('order')}
           onChange={(event) => setQuery({ order: event.currentTarget.value })}
         >
@@ -274,7 +274,7 @@ let asked = '';
 
 function Actions({ run, cleansUp }: { run: RunSummaryJson; cleansUp: boolean }) {
   const { runId, finishedAt, phase, paused } = run;
-  const cancelText = cleansUp || cancelled.value === runId ? 'Cancel the clean-up, too' : 'Cancel';
+  const cancelText = cleansUp || cancelled.value === runId ? 'Cancel cleanup' : 'Cancel';
   const act =
     (verb: string, body?: unknown) =>
     async (event: MouseEvent): Promise<void> => {
@@ -301,7 +301,7 @@ function Actions({ run, cleansUp }: { run: RunSummaryJson; cleansUp: boolean }) 
             </button>
           ) : (
             <button type="button" onClick={act('resume')}>
-              Go on
+              Resume
             </button>
           )}
           <button type="button" class="danger" onClick={act('cancel')}>
@@ -312,21 +312,21 @@ function Actions({ run, cleansUp }: { run: RunSummaryJson; cleansUp: boolean }) 
         <>
           {phase === 'succeeded' ? null : (
             <button type="button" onClick={act('rerun', { failedOnly: true })}>
-              Run what failed again
+              Rerun failed
             </button>
           )}
           <button type="button" onClick={act('rerun')}>
-            Run all again
+            Rerun all
           </button>
           <Link class="button" to={`/new?from=${runId}`}>
-            Change and run again
+            Edit and rerun
           </Link>
           <a class="button" href={`/api/v1/runs/${runId}/files`} download>
-            Download everything
+            Download all artifacts
           </a>
         </>
       )}
-      <Link to={`/simulator?run=${runId}`}>Play it through</Link>
+      <Link to={`/simulator?run=${runId}`}>Simulate</Link>
       {refused.value === '' ? null : (
         <span role="alert" class="reason">
           {refused.value}
@@ -367,7 +367,7 @@ function Failures({ model }: { model: RunModel }) {
   const groups = model.failureGroups();
   if (groups.length === 0) return null;
   return (
-    <section class="failures" aria-label="What failed">
+    <section class="failures" aria-label="Failures">
       {groups.slice(0, GROUPS_SHOWN).map((group) => (
         <FailureOf key={group.first.module} model={model} group={group} />
       ))}
@@ -391,12 +391,12 @@ function FailureOf({ model, group }: { model: RunModel; group: FailureGroup }) {
         <button type="button" class="link" onClick={() => setQuery({ module: name }, true)}>
           {model.titles[first.module]}
         </button>
-        {modules.length > 1 ? ` and ${modules.length - 1} more failed in the same way` : ' failed'}
-        {machines.length === 0 ? '' : `, on ${machines.join(', ')}`}
+        {modules.length > 1 ? ` and ${modules.length - 1} more failed the same way` : ' failed'}
+        {machines.length === 0 ? '' : ` on ${machines.join(', ')}`}
       </h2>
       <p>
         {reason}
-        {mayFail ? <span class="soft"> · the run does not fail for it</span> : null}
+        {mayFail ? <span class="soft"> · allowed to fail</span> : null}
       </p>
       {first.tail === '' ? null : <Lines lines={linesOf(first.tail).slice(-LAST_WORDS)} />}
     </article>

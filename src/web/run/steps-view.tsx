@@ -64,8 +64,8 @@ export function StepsView({
     <>
       {isFolded ? null : (
         <p class="soft">
-          {amount(steps.list.length, 'step')} are too many for a picture: here is{' '}
-          {steps.list[centre]!.name} with what is around it.
+          This run has {amount(steps.list.length, 'step')}, too many to draw. Showing{' '}
+          {steps.list[centre]!.name} and the steps around it.
         </p>
       )}
       <div class="steps" ref={frame}>
@@ -104,14 +104,14 @@ function Ties({ steps, own }: { steps: readonly Step[]; own: number }) {
   const neededBy = steps.filter((other) => other.needs.includes(own));
   return (
     <p>
-      <strong>{name}</strong> needs {listed(needs.map((need) => steps[need]!))}, and is needed by{' '}
+      <strong>{name}</strong> depends on: {listed(needs.map((need) => steps[need]!))}. Required by:{' '}
       {listed(neededBy)}.
     </p>
   );
 }
 
 function listed(steps: readonly Step[]): string {
-  if (steps.length === 0) return 'nothing';
+  if (steps.length === 0) return 'none';
   const names = steps.slice(0, NAMES_MAX).map(({ name }) => name);
   if (steps.length > NAMES_MAX) names.push(amount(steps.length - NAMES_MAX, 'other step'));
   return names.join(', ');

@@ -73,7 +73,7 @@ export function TimeView({
     for (const position of positions) fitting[position] = 1;
     return fitting;
   }, [positions]);
-  if (times.order.length === 0) return <p class="soft">Nothing has run yet.</p>;
+  if (times.order.length === 0) return <p class="soft">No modules have started yet.</p>;
   const show = (span: Span): void => showSpan(span, whole);
   return (
     <>
@@ -90,7 +90,7 @@ export function TimeView({
         around={middleOf(times, model.positionOf(chosen), shown)}
       />
       <Picture
-        label={`When each module ran, ${isBySteps ? 'step by step' : 'a lane for each slot'}`}
+        label={`Timeline of modules, ${isBySteps ? 'grouped by step' : 'one row per slot'}`}
         model={model}
         chosen={chosen}
         make={make}
@@ -106,9 +106,7 @@ export function TimeView({
         }}
       />
       {all.length > lanes.length && lanes.length === LANES_MAX ? (
-        <p class="soft">
-          These are the first {amount(LANES_MAX, 'row')}: choose a part of the time.
-        </p>
+        <p class="soft">Showing the first {amount(LANES_MAX, 'row')}. Zoom in to see the others.</p>
       ) : null}
       <Legend hasEarlier={model.past.module.length > 0} />
     </>
@@ -155,10 +153,10 @@ function Controls({ shown, whole, around }: { shown: Span; whole: Span; around: 
   const isWhole = shown.from <= whole.from && shown.to >= whole.to;
   const show = (span: Span) => (): void => showSpan(span, whole);
   return (
-    <div class="row times" role="group" aria-label="What is shown of the time">
+    <div class="row times" role="group" aria-label="Timeline controls">
       <span class="choice">
         <button type="button" aria-pressed={!isBySteps} onClick={() => setQuery({ rows: '' })}>
-          By machine
+          By node
         </button>
         <button type="button" aria-pressed={isBySteps} onClick={() => setQuery({ rows: 'steps' })}>
           By step
@@ -169,19 +167,19 @@ function Controls({ shown, whole, around }: { shown: Span; whole: Span; around: 
         aria-pressed={isFolded}
         onClick={() => setQuery({ idle: isFolded ? '' : 'folded' })}
       >
-        Fold idle time
+        Collapse idle time
       </button>
       <span class="choice">
         <button
           type="button"
-          aria-label="Nearer"
+          aria-label="Zoom in"
           onClick={show(zoomed(shown, whole, ZOOM, around))}
         >
           +
         </button>
         <button
           type="button"
-          aria-label="Further away"
+          aria-label="Zoom out"
           disabled={isWhole}
           onClick={show(zoomed(shown, whole, 1 / ZOOM, around))}
         >
@@ -189,7 +187,7 @@ function Controls({ shown, whole, around }: { shown: Span; whole: Span; around: 
         </button>
         <button
           type="button"
-          aria-label="Earlier"
+          aria-label="Pan left"
           disabled={shown.from <= whole.from}
           onClick={show(moved(shown, whole, -1 / ZOOM))}
         >
@@ -197,7 +195,7 @@ function Controls({ shown, whole, around }: { shown: Span; whole: Span; around: 
         </button>
         <button
           type="button"
-          aria-label="Later"
+          aria-label="Pan right"
           disabled={shown.to >= whole.to}
           onClick={show(moved(shown, whole, 1 / ZOOM))}
         >
@@ -205,10 +203,10 @@ function Controls({ shown, whole, around }: { shown: Span; whole: Span; around: 
         </button>
       </span>
       {isWhole ? (
-        <span class="soft">Draw over a part to see it larger.</span>
+        <span class="soft">Drag across the timeline to zoom in.</span>
       ) : (
         <button type="button" onClick={show(whole)}>
-          Whole run
+          Reset zoom
         </button>
       )}
     </div>
@@ -218,13 +216,14 @@ function Controls({ shown, whole, around }: { shown: Span; whole: Span; around: 
 function Legend({ hasEarlier }: { hasEarlier: boolean }) {
   return (
     <p class="soft legend">
-      <span class="waited" /> waited <span class="fetched" /> fetched files <span class="ran" /> ran
+      <span class="waited" /> queued <span class="fetched" /> fetching files <span class="ran" />{' '}
+      running
       {hasEarlier ? (
         <>
-          <span class="earlier" /> an earlier execution
+          <span class="earlier" /> earlier execution
         </>
       ) : null}{' '}
-      <span class="longest" /> longest path: what the end of the run waited for
+      <span class="longest" /> critical path
     </p>
   );
 }
@@ -240,9 +239,9 @@ function story(model: RunModel, times: Times, execution: number): string {
     ? model.past.state[execution - model.phases.length]!
     : '';
   return [
-    earlier === '' ? '' : `an earlier execution, ${earlier}`,
+    earlier === '' ? '' : `earlier execution (${earlier === 'returned' ? 'requeued' : earlier})`,
     node,
-    waited < 1 ? '' : `waited ${duration(waited)}`,
+    waited < 1 ? '' : `queued ${duration(waited)}`,
     fetchedMs < 1 ? '' : `fetched files for ${duration(fetchedMs)}`,
     `ran ${duration(to[execution]! - fetched[execution]!)}`,
   ]

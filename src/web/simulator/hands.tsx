@@ -25,10 +25,10 @@ export function Hands({
   const known = view.machines[machine]!;
   const tasks = known.executions.map(({ module }) => module);
   return (
-    <div class="hands" role="group" aria-label={`What to do to ${known.name}`} ref={box}>
+    <div class="hands" role="group" aria-label={`Actions for ${known.name}`} ref={box}>
       <p>
-        <strong>{known.name}</strong> {lookOf(known).word}
-        {tasks.length === 0 ? '' : `, and runs ${tasks.join(', ')}`}.
+        <strong>{known.name}</strong>: {lookOf(known).word}
+        {tasks.length === 0 ? '' : `, running ${tasks.join(', ')}`}.
       </p>
       {dealsFor(view, machine).map(({ text, means, action }) => (
         <button key={text} type="button" onClick={() => act(action)}>
@@ -44,39 +44,39 @@ function dealsFor({ machines, cuts }: SessionView, at: number): Deal[] {
   const { state } = machines[at]!;
   const isCut = cuts.some((path) => path.includes(at));
   const start = {
-    text: 'Start it',
-    means: 'It finds the others by itself, with what is on its disk.',
+    text: 'Start',
+    means: 'The node rejoins the cluster using the state on its disk.',
     action: { type: 'start', nodes },
   } as const;
   const mend = {
-    text: 'Connect it',
-    means: 'Everything reaches it again.',
+    text: 'Reconnect',
+    means: 'All network links to the node are restored.',
     action: { type: 'heal', groups: [nodes] },
   } as const;
   if (state === 'down') return isCut ? [start, mend] : [start];
   const goOn = {
-    text: 'Let it go on',
-    means: 'It does not know how long it was away.',
+    text: 'Resume',
+    means: 'The process continues, unaware of how long it was stopped.',
     action: { type: 'resume', nodes },
   } as const;
   return [
     ...(state === 'up' ? [] : [goOn]),
     ...(isCut ? [mend] : []),
     {
-      text: 'Kill it',
-      means: 'The program ends at once, and what it runs with it.',
+      text: 'Kill',
+      means: 'The process and its modules exit immediately.',
       action: { type: 'kill', nodes },
     },
     {
-      text: 'Pull its plug',
-      means: 'No goodbye. What was not on its disk yet is gone.',
+      text: 'Cut power',
+      means: 'Peers get no notice, and data not yet on disk is lost.',
       action: { type: 'power', nodes },
     },
     ...(state === 'up'
       ? ([
           {
-            text: 'Pause it',
-            means: 'The program stands still and does not notice.',
+            text: 'Freeze',
+            means: 'The process is suspended without noticing.',
             action: { type: 'pause', nodes },
           },
         ] as const)
@@ -85,8 +85,8 @@ function dealsFor({ machines, cuts }: SessionView, at: number): Deal[] {
       ? []
       : ([
           {
-            text: 'Cut it off',
-            means: 'It works on, but nothing reaches it or leaves it.',
+            text: 'Disconnect',
+            means: 'The node keeps running but cannot send or receive.',
             action: { type: 'cut', groups: [nodes] },
           },
         ] as const)),

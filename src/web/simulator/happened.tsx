@@ -8,7 +8,7 @@ export function Happened({ player }: { player: Player }) {
   const shown = player.happened.value.filter(({ atMs }) => atMs <= nowMs).slice(-SHOWN_MAX);
   return (
     <section class="happened" aria-labelledby="happened">
-      <h2 id="happened">What happened</h2>
+      <h2 id="happened">Events</h2>
       <ol>
         {shown.toReversed().map((one) => (
           <li key={one}>

@@ -8,23 +8,23 @@ export interface Look {
 }
 
 export function lookOf({ state, role }: Pick<MachineView, 'state' | 'role'>): Look {
-  if (state === 'down') return { kind: 'down', sign: '✕', word: 'is off' };
-  if (state === 'asleep') return { kind: 'held', sign: '☾', word: 'sleeps' };
-  if (state === 'paused') return { kind: 'held', sign: '⏸', word: 'stands still' };
+  if (state === 'down') return { kind: 'down', sign: '✕', word: 'off' };
+  if (state === 'asleep') return { kind: 'held', sign: '☾', word: 'asleep' };
+  if (state === 'paused') return { kind: 'held', sign: '⏸', word: 'frozen' };
   switch (role) {
     case 'leader':
-      return { kind: 'leads', sign: '★', word: 'leads' };
+      return { kind: 'leads', sign: '★', word: 'leader' };
     case 'candidate':
-      return { kind: 'asks', sign: '?', word: 'asks for votes' };
+      return { kind: 'asks', sign: '?', word: 'candidate' };
     case 'voter':
-      return { kind: 'votes', sign: '●', word: 'votes' };
+      return { kind: 'votes', sign: '●', word: 'voter' };
     case 'standby':
       return { kind: 'helps', sign: '○', word: 'standby' };
     case 'worker':
-      return { kind: 'helps', sign: '·', word: 'works' };
+      return { kind: 'helps', sign: '·', word: 'worker' };
     case 'seeking':
     case 'none':
-      return { kind: 'helps', sign: '…', word: 'looks for the others' };
+      return { kind: 'helps', sign: '…', word: 'finding peers' };
   }
 }
 

@@ -21,7 +21,7 @@ export async function openAddress(player: Player, hash: string): Promise<void> {
   }
   if (refusal === '') return;
   await player.open({ story: addressOf() });
-  player.refusal.value = `This address cannot be played: ${refusal}. Here is an empty cluster instead.`;
+  player.refusal.value = `This link cannot be replayed: ${refusal}. Showing an empty cluster instead.`;
 }
 
 /** The end of an address for all that was done; '' when it is too much for one. */

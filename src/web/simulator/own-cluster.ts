@@ -46,7 +46,7 @@ export function ownCluster(
   const shown = nodes.filter((node) => kept.has(node));
   const remarks: string[] = [];
   if (shown.length < nodes.length)
-    remarks.push(`Of ${amount(nodes.length, 'machine')} ${MACHINES_MAX} are shown.`);
+    remarks.push(`Showing ${MACHINES_MAX} of ${amount(nodes.length, 'node')}.`);
   const places = (which: (node: Node) => boolean): number[] =>
     shown.flatMap((node, at) => (which(node) ? [at + 1] : []));
   const first = [
@@ -58,7 +58,7 @@ export function ownCluster(
     works[name]!.every(({ running }) => running === undefined),
   );
   if (Object.keys(works).length === 0) {
-    remarks.push('Nothing is left to do, so made-up work is done.');
+    remarks.push('There are no unfinished runs, so an example run is simulated.');
     submitted.push(SOME_WORK);
   }
   const deeds = [
@@ -88,7 +88,7 @@ function machinesText(nodes: readonly Node[]): string {
     .map(({ name, capabilities: { slots } }) => {
       const use = (uses.get(name) ?? 0) + 1;
       uses.set(name, use);
-      const short = name.slice(0, NAME_LENGTH_MAX) || 'nameless';
+      const short = name.slice(0, NAME_LENGTH_MAX) || 'unnamed';
       const own = use === 1 ? short : `${short} (${use})`;
       return `${encodeURIComponent(own)}:${Math.min(SLOTS_MAX, Math.floor(slots))}`;
     })
@@ -106,7 +106,7 @@ function worksOf(
   for (const table of tables) {
     const steps = stepsLeft(table, nodes, nowMs);
     if (steps.length > room)
-      remarks.push(`Of ${amount(steps.length, 'step')} of ${table.run.name} ${room} are played.`);
+      remarks.push(`Simulating ${room} of ${amount(steps.length, 'module')} in ${table.run.name}.`);
     // Each needs only steps before it.
     if (room > 0 && steps.length > 0)
       works[`${table.run.name} #${table.run.shortId}`] = steps.slice(0, room);
@@ -115,7 +115,7 @@ function worksOf(
   const all = Object.values(works).flat();
   const longestMs = Math.max(0, ...all.map(({ durationMs }) => durationMs));
   const quicker = Math.max(1, Math.ceil(longestMs / LONGEST_MS));
-  if (quicker > 1) remarks.push(`Steps are ${quicker} times as quick as in reality.`);
+  if (quicker > 1) remarks.push(`Modules run ${quicker} times faster than in reality.`);
   const scaled = (ms: number): number => Math.round(ms / quicker);
   return Object.fromEntries(
     Object.entries(works).map(([name, steps]) => [

@@ -34,7 +34,7 @@ export function OwnDoor({ player }: { player: Player }) {
   const known = (runs.value ?? []).slice(0, RUNS_MAX);
   return (
     <details ref={box}>
-      <summary class="button">My machines</summary>
+      <summary class="button">My cluster</summary>
       <ul>
         <li>
           <button
@@ -44,7 +44,7 @@ export function OwnDoor({ player }: { player: Player }) {
           >
             {nodes.value.map(({ name }) => name).join(', ')}
           </button>
-          <p class="soft">As they are now, with what is left of the runs that go on.</p>
+          <p class="soft">Your nodes in their current state, with all unfinished runs.</p>
         </li>
         {known.map((one) => (
           <li key={one.runId}>

@@ -39,12 +39,12 @@ export async function packWorks(works: Works): Promise<string | undefined> {
 /** @throws Error in words when it is none of `packWorks`. */
 export async function unpackWorks(text: string): Promise<Works> {
   const rows: unknown = await read(text).catch(() => undefined);
-  if (!Array.isArray(rows)) throw new Error('the work in this address is damaged');
+  if (!Array.isArray(rows)) throw new Error('the workload in the URL is damaged');
   return Object.fromEntries(
     rows.map((row: unknown) => {
       const [name, steps] = Array.isArray(row) ? (row as unknown[]) : [];
       if (typeof name !== 'string' || !Array.isArray(steps))
-        throw new Error('the work in this address is damaged');
+        throw new Error('the workload in the URL is damaged');
       return [name, steps.map(stepOf)];
     }),
   );
@@ -91,7 +91,7 @@ function stepOf(row: unknown, at: number): Step {
     !(only === undefined || (Array.isArray(only) && only.every(isBelow(MACHINES_MAX)))) ||
     !(running === undefined || (isBelow(MACHINES_MAX)(on) && isDuration(ranMs)))
   )
-    throw new Error(`the work in this address is damaged at step ${at + 1}`);
+    throw new Error(`the workload in the URL is damaged at module ${at + 1}`);
   return {
     name,
     needs,

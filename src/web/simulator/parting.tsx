@@ -21,9 +21,9 @@ export function Parting({
   };
   return (
     <details class="parting" ref={box}>
-      <summary class="button">Part the network</summary>
+      <summary class="button">Partition the network</summary>
       <fieldset>
-        <legend>Draw a line between the machines, or choose those on one side:</legend>
+        <legend>Draw a line between the nodes, or select the nodes on one side:</legend>
         {machines.map(({ name }, at) => (
           <label key={name}>
             <input
@@ -43,7 +43,7 @@ export function Parting({
           disabled={side.value.length === 0 || others.length === 0}
           onClick={part}
         >
-          Part them
+          Create partition
         </button>
       </fieldset>
     </details>

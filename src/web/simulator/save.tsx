@@ -18,12 +18,16 @@ export function Save() {
       URL.revokeObjectURL(link.href);
       fault.value = '';
     } catch (error) {
-      fault.value = `It could not be saved: ${(error as Error).message}`;
+      fault.value = `Could not save the file: ${(error as Error).message}`;
     }
   };
   return (
     <div class="share">
-      <button type="button" title="It needs no Skein and no network" onClick={() => void save()}>
+      <button
+        type="button"
+        title="The saved file works offline and without Skein"
+        onClick={() => void save()}
+      >
         Save as a file
       </button>
       <span role="status" class="soft">
@@ -35,7 +39,7 @@ export function Save() {
 
 async function textOf(address: string): Promise<string> {
   const response = await fetch(address);
-  if (!response.ok) throw new Error(`the node has no ${address} any more: load the page again`);
+  if (!response.ok) throw new Error(`the node no longer serves ${address}; reload the page`);
   return response.text();
 }
 

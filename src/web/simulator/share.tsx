@@ -15,11 +15,13 @@ export function Share({ address }: { address: string }) {
   return (
     <div class="share">
       <button type="button" onClick={copy} onBlur={() => (copied.value = '')}>
-        Copy address
+        Copy link
       </button>
       <span role="status" class="soft">
-        {copied.value === 'yes' ? 'Copied: it plays the same again, anywhere.' : ''}
-        {copied.value === 'by hand' ? 'Copy it from the address bar: all is in it.' : ''}
+        {copied.value === 'yes' ? 'Copied. The link replays this simulation exactly.' : ''}
+        {copied.value === 'by hand'
+          ? 'Copy the URL from the address bar. It contains the whole simulation.'
+          : ''}
       </span>
     </div>
   );

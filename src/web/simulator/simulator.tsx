@@ -61,7 +61,7 @@ export function SimulatorView({
       <div class="row">
         <h1>Simulator</h1>
         <p class="soft">
-          Real Skein on made-up machines, in this tab. Break what you like: nothing here touches a
+          Runs the real Skein code on simulated nodes in this tab. Nothing you do here affects a
           real cluster.
         </p>
       </div>
@@ -79,7 +79,7 @@ export function SimulatorView({
         </p>
       ))}
       {view === undefined ? (
-        <p aria-busy="true">The machines find each other …</p>
+        <p aria-busy="true">Starting the simulated cluster…</p>
       ) : (
         <Play player={player} view={view} />
       )}
@@ -105,10 +105,10 @@ function Doors({
   return (
     <div class="doors">
       <button type="button" onClick={() => void begin()}>
-        An empty cluster
+        Empty cluster
       </button>
       <details ref={stories}>
-        <summary class="button">A story</summary>
+        <summary class="button">Scenarios</summary>
         <ul>
           {tales.map(({ name, text, deeds }) => (
             <li key={name}>
@@ -143,7 +143,7 @@ function Play({ player, view }: { player: Player; view: SessionView }) {
   const { tone, text, why } = tellingOf(view);
   return (
     <>
-      <section class="stage" aria-label="Machines" ref={stage}>
+      <section class="stage" aria-label="Nodes" ref={stage}>
         <div
           class="table"
           onKeyDown={({ key }) => {
@@ -160,7 +160,7 @@ function Play({ player, view }: { player: Player; view: SessionView }) {
         </div>
         <TimeBar player={player} />
       </section>
-      <section class="telling" aria-label="What is going on">
+      <section class="telling" aria-label="Cluster status">
         <div class={tone}>
           <p role="status">
             <strong>{text}</strong>

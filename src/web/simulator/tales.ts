@@ -18,38 +18,38 @@ export function addressOf(deeds = ''): string {
 
 export const tales: readonly Tale[] = [
   {
-    name: 'The leader is killed',
-    text: 'In the middle of the work the leader dies. Another one is elected at once, and what ran on the dead machine begins again elsewhere.',
+    name: 'Leader crash',
+    text: 'The leader is killed during a run. A new leader is elected right away, and the modules from the dead node restart on other nodes.',
     deeds: '500ms+submit+thumbnails;3500ms+kill+leader;14000ms+start+all',
   },
   {
-    name: 'Blackout',
-    text: 'All machines lose power together. When it is back they go on where they were, and what was done stays done.',
+    name: 'Power outage',
+    text: 'All nodes lose power at once. When power returns, the run continues and finished modules do not run again.',
     deeds: '500ms+submit+thumbnails;5s+power+all;7500ms+start+all',
   },
   {
-    name: 'The network is parted',
-    text: 'The leader is left with one other machine. Those on the larger side elect a new one; the old one can decide nothing, and lets go.',
+    name: 'Network partition',
+    text: 'The leader and one other node are cut off. The majority side elects a new leader. The old leader cannot commit anything and steps down.',
     deeds: '500ms+submit+film;4s+cut+leader,follower;16s+heal',
   },
   {
-    name: 'A link works one way',
-    text: 'One machine is heard by all and hears nobody. It would like to lead, and must not disturb those that work.',
+    name: 'One-way network failure',
+    text: 'One node can send but not receive. It tries to become leader, which must not disrupt the healthy nodes.',
     deeds: '500ms+submit+film;2500ms+cut+all~follower;14s+heal',
   },
   {
-    name: 'A laptop falls asleep',
-    text: 'Some letters are being sent by a laptop when its lid is closed. Others send them later, when it certainly does not.',
+    name: 'Laptop goes to sleep',
+    text: 'A laptop is sending letters when its lid is closed. Other nodes take over only once the laptop can no longer be sending them.',
     deeds: '500ms+submit+letters;2300ms+sleep+follower;12s+resume+all',
   },
   {
-    name: 'The leader stands still',
-    text: 'The leader is frozen for six seconds, and wakes up believing that it still leads. Nobody falls for it.',
+    name: 'Frozen leader',
+    text: 'The leader freezes for six seconds, then resumes as if it were still the leader. The other nodes reject it.',
     deeds: '500ms+submit+film;3s+pause+leader;9s+resume+all',
   },
   {
-    name: 'Three of five are lost',
-    text: 'Two machines cannot outvote three, so nothing new begins. One of the three comes back, and the work goes on.',
+    name: 'Loss of quorum',
+    text: 'Three of five nodes lose power. The other two have no quorum, so no new modules start. When a third node returns, the run continues.',
     deeds: '500ms+submit+film;3s+power+3,4,5;10s+start+4',
   },
 ];

@@ -15,21 +15,21 @@ export function tellingOf(view: SessionView): Telling {
   if (violation !== undefined)
     return {
       tone: 'bad',
-      text: 'Skein broke a promise, so nothing goes on.',
-      why: `This is a bug: please report it with the address of this page. ${violation.invariant}: ${violation.message}`,
+      text: 'Skein violated an invariant, so the simulation has stopped.',
+      why: `This is a bug. Please report it and include the URL of this page. ${violation.invariant}: ${violation.message}`,
     };
   const parted = partedText(view);
   if (leader === -1)
     return spare < 0
       ? {
           tone: 'bad',
-          text: 'Nobody can lead.',
-          why: `A leader needs the votes of more than half of all voters, and nowhere do so many reach each other. Nothing new begins and nothing is lost: work goes on when enough of them are back.${parted}`,
+          text: 'No quorum.',
+          why: `Electing a leader takes a majority of the voters, and too few of them can reach each other. No new modules start, but nothing is lost. Runs continue when enough voters are back.${parted}`,
         }
       : {
           tone: 'warn',
-          text: 'Nobody leads at the moment.',
-          why: `Machines that have heard nothing from their leader for a second ask the others for their votes. Whoever gets more than half leads.${parted}`,
+          text: 'No leader at the moment.',
+          why: `A voter starts an election after one second without a message from the leader. The candidate that wins a majority becomes the leader.${parted}`,
         };
   const { name } = machines[leader]!;
   const others = machines.filter(
@@ -38,11 +38,11 @@ export function tellingOf(view: SessionView): Telling {
   const old =
     others.length === 0
       ? ''
-      : ` ${others.map((one) => one.name).join(' and ')} led before and does not know yet: without the others it can decide nothing, and it lets go within a second.`;
+      : ` The previous leader (${others.map((one) => one.name).join(' and ')}) has not noticed the change yet. It cannot commit anything without a quorum and will step down within a second.`;
   return {
     tone: spare > 0 ? 'good' : 'warn',
-    text: `${name} leads; ${spare > 0 ? `any ${spare === 1 ? 'one' : spare === 2 ? 'two' : spare} of those that vote may be lost` : 'none of those that vote may be lost now'}.`,
-    why: `It hands out the work and writes down every result; the voters keep copies of what it writes.${old}${parted}`,
+    text: `${name} is the leader. The cluster ${spare > 0 ? `can tolerate ${amount(spare, 'voter failure')}` : 'cannot tolerate a voter failure'}.`,
+    why: `The leader assigns modules to nodes and records every result in a log, which the voters replicate.${old}${parted}`,
   };
 }
 
@@ -50,7 +50,7 @@ function partedText(view: SessionView): string {
   const islands = islandsOf(view);
   if (view.cuts.length === 0 || islands.length < 2) return '';
   const sides = islands.map((island) => island.map((at) => view.machines[at]!.name).join(', '));
-  return ` The network is parted: ${sides.join(' | ')}.`;
+  return ` The network is partitioned: ${sides.join(' | ')}.`;
 }
 
 export interface Idea {
@@ -64,18 +64,18 @@ export function ideasFor(view: SessionView): Idea[] {
   const down = machines.flatMap(({ state }, at) => (state === 'down' ? [at] : []));
   const ideas: Idea[] = [];
   if (cuts.length > 0)
-    ideas.push({ text: 'Mend the network', action: { type: 'heal', groups: [] } });
+    ideas.push({ text: 'Heal the network', action: { type: 'heal', groups: [] } });
   if (down.length > 0)
     ideas.push({
       text:
         down.length === 1
-          ? `Start ${machines[down[0]!]!.name} again`
-          : `Start ${amount(down.length, 'machine')} again`,
+          ? `Restart ${machines[down[0]!]!.name}`
+          : `Restart ${amount(down.length, 'node')}`,
       action: { type: 'start', nodes: down },
     });
   else if (leader !== -1)
     ideas.push({
-      text: `Kill ${machines[leader]!.name}, which leads`,
+      text: `Kill ${machines[leader]!.name} (leader)`,
       action: { type: 'kill', nodes: [leader] },
     });
   return ideas;

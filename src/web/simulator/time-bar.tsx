@@ -15,7 +15,7 @@ export function TimeBar({ player }: { player: Player }) {
   const at = speeds.indexOf(speed.value as (typeof speeds)[number]);
   const change = (by: number) => () => (speed.value = speeds[at + by] ?? speed.value);
   return (
-    <div class="time" role="group" aria-label="Time">
+    <div class="time" role="group" aria-label="Playback">
       <button
         type="button"
         class="main"
@@ -46,7 +46,7 @@ export function TimeBar({ player }: { player: Player }) {
         </svg>
         <input
           type="range"
-          aria-label="Moment"
+          aria-label="Timeline"
           aria-valuetext={duration(nowMs)}
           min="0"
           max={lengthMs}
@@ -58,7 +58,7 @@ export function TimeBar({ player }: { player: Player }) {
           }}
         />
       </div>
-      <output aria-label="Now">{(nowMs / 1000).toFixed(1)} s</output>
+      <output aria-label="Current time">{(nowMs / 1000).toFixed(1)} s</output>
     </div>
   );
 }

@@ -30,7 +30,7 @@ export function Work({
   return (
     <section aria-labelledby="work">
       <div class="row">
-        <h2 id="work">Work</h2>
+        <h2 id="work">Runs</h2>
         {[...own.map((work) => ({ work, text: work })), ...works].map(({ work, text }) => (
           <button key={work} type="button" onClick={() => act({ type: 'submit', work })}>
             {text}

@@ -1,6 +1,6 @@
 /** What may be given to the cluster: names that the simulator knows, as people read them. */
 export const works = [
-  { work: 'thumbnails', text: '12 pictures to shrink' },
-  { work: 'film', text: 'a film to encode' },
-  { work: 'letters', text: '8 letters to send' },
+  { work: 'thumbnails', text: 'Resize 12 images' },
+  { work: 'film', text: 'Encode a film' },
+  { work: 'letters', text: 'Send 8 letters' },
 ] as const;

@@ -62,17 +62,17 @@ function Finder() {
     document.getElementById(`found-${at.value}`)?.scrollIntoView({ block: 'nearest' });
   };
   return (
-    <Dialog label="Find anything">
+    <Dialog label="Search">
       <input
         type="search"
         role="combobox"
         // Not the browser's own list.
         list={undefined}
-        aria-label="Find runs, modules, machines and views by name"
+        aria-label="Search runs, modules, nodes and pages by name"
         aria-expanded
         aria-controls="found"
         aria-activedescendant={`found-${chosen}`}
-        placeholder="A run, module, machine or view"
+        placeholder="Search runs, modules, nodes and pages"
         value={text.value}
         onInput={(event) => {
           text.value = event.currentTarget.value;
@@ -80,8 +80,8 @@ function Finder() {
         }}
         onKeyDown={onKeyDown}
       />
-      {found.length === 0 ? <p class="soft">Nothing has this name.</p> : null}
-      <ul id="found" role="listbox" aria-label="Found">
+      {found.length === 0 ? <p class="soft">No results.</p> : null}
+      <ul id="found" role="listbox" aria-label="Results">
         {found.map(({ what, name, to }, index) => (
           <li
             key={to}
@@ -128,7 +128,7 @@ function foundFor(text: string, known: readonly RunSummaryJson[]): Found[] {
           const { shortId } = open.table.run;
           const to = `/runs/${shortId}?module=${encodeURIComponent(name)}`;
           const title = open.model.titles[position]!;
-          return { what: `module of ${open.table.run.name}`, name: title, to };
+          return { what: `module in ${open.table.run.name}`, name: title, to };
         });
   return [
     modules,
@@ -140,27 +140,27 @@ function foundFor(text: string, known: readonly RunSummaryJson[]): Found[] {
     nodes.value
       .filter(({ name }) => wanted !== '' && hasIt(name))
       .map(({ name }): Found => {
-        return { what: 'machine', name, to: `/machines?machine=${encodeURIComponent(name)}` };
+        return { what: 'node', name, to: `/machines?machine=${encodeURIComponent(name)}` };
       }),
     pages
       .filter(([, name]) => hasIt(name))
-      .map(([to, name]): Found => ({ what: 'view', name, to })),
+      .map(([to, name]): Found => ({ what: 'page', name, to })),
   ].flatMap((list) => list.slice(0, OF_EACH));
 }
 
 const keys = [
-  ['/', 'find a run, module, machine or view by name'],
-  ['?', 'this list'],
-  ['Tab', 'to the next thing that can be chosen'],
-  ['← → ↑ ↓', 'from module to module in a picture, from run to run in the bars of a pipeline'],
-  ['Enter', 'open what is chosen'],
-  ['Esc', 'close this'],
+  ['/', 'Search runs, modules, nodes and pages'],
+  ['?', 'Show keyboard shortcuts'],
+  ['Tab', 'Move to the next control'],
+  ['← → ↑ ↓', 'Move between modules in a chart, or between the recent runs of a pipeline'],
+  ['Enter', 'Open the selected item'],
+  ['Esc', 'Close this dialog'],
 ] as const;
 
 function Keys() {
   return (
-    <Dialog label="Keys">
-      <h2>Keys</h2>
+    <Dialog label="Keyboard shortcuts">
+      <h2>Keyboard shortcuts</h2>
       <dl class="keys">
         {keys.map(([key, text]) => (
           <div key={key}>

@@ -88,6 +88,6 @@ export function termsText(
 ): string {
   return [
     ...(terms.if === undefined ? [] : [`if ${terms.if}`]),
-    ...(terms.continueOnError === true ? ['may fail'] : []),
+    ...(terms.continueOnError === true ? ['allowed to fail'] : []),
   ].join(' · ');
 }

@@ -19,14 +19,14 @@ export function Top() {
       <p role="status" class={`cluster ${tone}`}>
         {text}
       </p>
-      <nav aria-label="Views">
+      <nav aria-label="Main">
         {pages.map(([to, name]) => (
           <Link key={to} to={to}>
             {name}
           </Link>
         ))}
         <button type="button" class="link" onClick={() => (overlay.value = 'find')}>
-          Find <kbd aria-hidden="true">/</kbd>
+          Search <kbd aria-hidden="true">/</kbd>
         </button>
       </nav>
     </header>
@@ -40,15 +40,14 @@ function sentence(): { readonly tone: 'good' | 'warn' | 'bad'; readonly text: st
     const elsewhere =
       others.length === 0
         ? ''
-        : ` ${others.map(({ name }) => name).join(' and ')} may go on without it.`;
-    const where =
-      known === undefined ? 'The node' : `The node ${known.node.name}, which shows this page,`;
+        : ` ${others.map(({ name }) => name).join(' and ')} may still be running.`;
+    const where = known === undefined ? 'This node' : `This node (${known.node.name})`;
     return {
       tone: 'bad',
-      text: `✗ ${where} has not answered for ${duration(Math.max(1000, now.value - silentSince.value))}: what you see is old.${elsewhere}`,
+      text: `✗ ${where} has not responded for ${duration(Math.max(1000, now.value - silentSince.value))}. The data shown is stale.${elsewhere}`,
     };
   }
-  if (known === undefined) return { tone: 'warn', text: 'Asking the node …' };
+  if (known === undefined) return { tone: 'warn', text: 'Connecting…' };
   return clusterSentence(known);
 }
 
@@ -59,23 +58,23 @@ function clusterSentence(known: StatusJson): ReturnType<typeof sentence> {
   if (!quorum) {
     const silentMs = asOf === undefined ? 0 : now.value - Date.parse(asOf);
     if (silentMs < ELECTION_MS)
-      return { tone: 'bad', text: '✗ Nobody leads at the moment: an election is under way.' };
+      return { tone: 'bad', text: '✗ No leader. An election is in progress.' };
     const who =
       missing.length === 0
         ? ''
-        : ` ${missing.join(' and ')} ${missing.length === 1 ? 'does' : 'do'} not answer.`;
+        : ` ${missing.join(' and ')} ${missing.length === 1 ? 'is' : 'are'} not responding.`;
     return {
       tone: 'bad',
-      text: `✗ ${known.node.name}, which shows this page, has heard no majority for ${duration(silentMs)}: what you see is of then.${who}`,
+      text: `✗ This node (${known.node.name}) lost quorum ${duration(silentMs)} ago. The data shown is from that time.${who}`,
     };
   }
   const parts = [
-    `${leader} leads`,
-    amount(count, 'machine'),
+    `Leader: ${leader}`,
+    amount(count, 'node'),
     advice,
     `${slots.used} of ${amount(slots.total, 'slot')} busy`,
-    ...(missing.length === 0 ? [] : [`${missing.join(' and ')} missing`]),
-    ...(queuePaused === null ? [] : ['the queue is paused']),
+    ...(missing.length === 0 ? [] : [`${missing.join(' and ')} unreachable`]),
+    ...(queuePaused === null ? [] : ['queue paused']),
   ];
   const isWarning =
     missing.length > 0 ||

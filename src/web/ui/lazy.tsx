@@ -20,8 +20,7 @@ export function late<Part>(
     if (state.value === 'failed')
       return (
         <p class="reason">
-          This view did not come from the node. Load the page again: the node may be gone, or have a
-          newer version.
+          This view failed to load. The node may be down or may have been upgraded. Reload the page.
         </p>
       );
     return state.value === 'loading' ? <p aria-busy="true" /> : children(state.value.part);

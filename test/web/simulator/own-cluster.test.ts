@@ -80,7 +80,7 @@ test('hours pass in seconds, and it is said', () => {
   ];
   const { works, remarks } = ownCluster(nodes, [tableOf(hour, live)], '', nowMs);
   assert.equal(works['film #w3mk']![0]!.durationMs, 20_000);
-  assert.deepEqual(remarks, ['Steps are 180 times as quick as in reality.']);
+  assert.deepEqual(remarks, ['Modules run 180 times faster than in reality.']);
 });
 
 test('the machine that is asked about dies, and what it did begins again', () => {
@@ -113,7 +113,7 @@ test('machines with one name, without any, or gone, and more of them than fit', 
   assert.equal(machines.length, 25);
   assert.deepEqual(
     machines.slice(0, 3).map(({ name }) => name),
-    ['pi', 'pi (2)', 'nameless'],
+    ['pi', 'pi (2)', 'unnamed'],
   );
   assert.deepEqual([first, away], [[24, 0, 2, 3, 4], [1]]);
   assert.equal(machines[24]!.name, 'last');

@@ -17,31 +17,31 @@ interface Seen {
 }
 
 const claims: Readonly<Record<string, (seen: Seen) => void>> = {
-  'The leader is killed': ({ told }) => {
+  'Leader crash': ({ told }) => {
     assert.match(told, /is killed\.\n\w+ is elected and leads\.\n\w+ does not answer: \d steps? /);
   },
-  Blackout: ({ views, told }) => {
+  'Power outage': ({ views, told }) => {
     assert.ok(views.some(({ machines }) => machines.every(({ state }) => state === 'down')));
     const before = views.findLast(({ nowMs }) => nowMs < 5000)!.runs[0]!.modules;
     assert.ok(before.split('s').length > 2, 'something is done when the power goes');
     assert.match(told, /thumbnails is done after .* \d steps? had to begin again/);
   },
-  'The network is parted': ({ told }) => {
+  'Network partition': ({ told }) => {
     assert.match(told, /\w+ leads no more: .*\n\w+ is elected and leads[,.]/);
   },
-  'A link works one way': ({ views, told }) => {
+  'One-way network failure': ({ views, told }) => {
     assert.ok(views.some(({ machines }) => machines.some(({ role }) => role === 'candidate')));
     assert.doesNotMatch(told, /leads/);
   },
-  'A laptop falls asleep': ({ told }) => {
+  'Laptop goes to sleep': ({ told }) => {
     assert.match(told, /falls asleep\.\n\w+ does not answer: \d steps? that it had begins? again/);
   },
-  'The leader stands still': ({ views, told }) => {
+  'Frozen leader': ({ views, told }) => {
     assert.match(told, /stands still\.\n\w+ is elected and leads, after .* without a leader\./);
     assert.ok(views.at(-1)!.machines.filter(({ role }) => role === 'leader').length === 1);
   },
-  'Three of five are lost': ({ views }) => {
-    assert.ok(views.some((view) => tellingOf(view).text === 'Nobody can lead.'));
+  'Loss of quorum': ({ views }) => {
+    assert.ok(views.some((view) => tellingOf(view).text === 'No quorum.'));
   },
 };
 
