@@ -77,19 +77,22 @@ function applyPrepared(
   skip(state, index);
   if (command.type === 'genesis') return genesis(state, command);
   if (state.cellId === '')
-    return { reply: refuse('REQUEST_INVALID', 'this cell has no Genesis yet'), events: [] };
+    return {
+      reply: refuse('REQUEST_INVALID', 'this cell has not been initialised yet'),
+      events: [],
+    };
   state.now = timeAfter(state, command.now);
   const { movingTo } = state.kin;
   if (state.closedFor === '' && movingTo !== '' && refusedWhenMoving.has(command.type))
     return {
-      reply: refuse('CELL_CLOSED', `this cell is being taken in by ${movingTo}`),
+      reply: refuse('CELL_CLOSED', `this cell is merging into cell ${movingTo}`),
       events: [],
     };
   // A cell that closed after a merge is frozen, because the merge target has already imported its
   // state.
   if (state.closedFor !== '' && (movingTo !== '' || isRefusedWhenClosed(state, command))) {
     return {
-      reply: refuse('CELL_CLOSED', `this cell was closed in favour of ${state.closedFor}`),
+      reply: refuse('CELL_CLOSED', `this cell was closed and merged into cell ${state.closedFor}`),
       events: [],
     };
   }
@@ -221,12 +224,18 @@ function applyFounded(
 function genesis(state: CellState, command: Extract<Command, { type: 'genesis' }>): Applied {
   const { cellId, clusterName, createdAt, founder } = command;
   if (state.cellId !== '')
-    return { reply: refuse('REQUEST_INVALID', 'this cell has its Genesis already'), events: [] };
+    return { reply: refuse('REQUEST_INVALID', 'this cell is already initialised'), events: [] };
   const texts = [cellId, clusterName, founder].every(
     (text) => text.length <= NAME_LENGTH_MAX && text.isWellFormed(),
   );
   if (cellId === '' || !texts)
-    return { reply: refuse('REQUEST_INVALID', 'Genesis without a cell id'), events: [] };
+    return {
+      reply: refuse(
+        'REQUEST_INVALID',
+        'the genesis command has a missing or invalid cell id or name',
+      ),
+      events: [],
+    };
   state.cellId = cellId;
   state.clusterName = clusterName;
   state.founder = founder;
@@ -239,7 +248,8 @@ function cancel(
   { run: number, reason }: Extract<Command, { type: 'cancel' }>,
 ): Applied {
   const run = state.runs.get(number);
-  if (run === undefined) return { reply: refuse('RUN_NOT_FOUND', `no run ${number}`), events: [] };
+  if (run === undefined)
+    return { reply: refuse('RUN_NOT_FOUND', `run ${number} does not exist`), events: [] };
   if (isRunFinal(run.phase))
     return {
       reply: refuse(
@@ -256,7 +266,7 @@ function cancel(
 function raise(state: CellState, level: number): Applied {
   if (level <= state.level)
     return {
-      reply: refuse('REQUEST_INVALID', `this cell is at level ${state.level} already`),
+      reply: refuse('REQUEST_INVALID', `this cell is already at level ${state.level}`),
       events: [],
     };
   raiseLevel(state, level);
@@ -269,7 +279,10 @@ function raise(state: CellState, level: number): Applied {
  */
 function move(state: CellState, senior: CellId | ''): Applied {
   if (senior === state.cellId || senior.length > NAME_LENGTH_MAX || !senior.isWellFormed())
-    return { reply: refuse('REQUEST_INVALID', 'a cell moves to another one'), events: [] };
+    return {
+      reply: refuse('REQUEST_INVALID', 'the merge target must be the id of another cell'),
+      events: [],
+    };
   state.kin.movingTo = senior;
   return { reply: ok, events: [{ type: 'rivals', at: state.now }] };
 }
@@ -288,7 +301,10 @@ function close(
     [...state.runs.values()].every(({ revision }) => revision <= upTo);
   if (state.established && !isTaken)
     return {
-      reply: refuse('REQUEST_INVALID', 'a cell closes when another one has all of its runs'),
+      reply: refuse(
+        'REQUEST_INVALID',
+        'this cell cannot close until the merge target has imported all of its runs',
+      ),
       events: [],
     };
   if (
@@ -298,7 +314,7 @@ function close(
     !senior.isWellFormed()
   ) {
     return {
-      reply: refuse('REQUEST_INVALID', 'a cell closes in favour of another one'),
+      reply: refuse('REQUEST_INVALID', 'the merge target must be the id of another cell'),
       events: [],
     };
   }

@@ -33,7 +33,7 @@ export interface Succession {
 /** Turns `state` into the successor cell, in place. The applied index advances by one. */
 export function succeed(state: CellState, succession: Succession): void {
   const { cellId: before, closedFor, kin } = state;
-  assert(before !== '', 'only a founded cell has a successor');
+  assert(before !== '', 'only an initialised cell can have a successor');
   forgetNames(state);
   if (!mutant(state.hooks, 'uncertain-ids-kept'))
     renameUncertain(state, succession.cellId, succession.agreed);

@@ -159,7 +159,7 @@ test('nobody executes a second copy of what has been executed', () => {
       cell.module(cell.run, 0),
       cell.state.sessions.get(cell.sessions['b']!),
     ),
-    'its first copy has been executed',
+    'the first execution has already finished',
   );
 });
 

@@ -1,4 +1,4 @@
-/** Copies (PROTOCOL §6): how many a result needs, who holds them, and what runs again when all are lost. */
+/** Copies of files: how many a result needs, which nodes hold them, and what runs again when all are lost. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import {

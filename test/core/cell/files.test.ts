@@ -242,7 +242,7 @@ test('an input of a parameter that is no files is refused', () => {
     const params = src === undefined ? {} : { src: src as Json };
     assert.match(
       specProblem({ ...spec([taker]), params })?.message ?? '',
-      /input SRC: parameter src is no files/,
+      /input SRC: parameter src is not a file or directory/,
     );
   }
   assert.equal(specProblem({ ...spec([taker]), params: { src: { ...film } } }), undefined);
@@ -288,8 +288,8 @@ test('declarations that cannot work are refused', () => {
   ];
   const output = { name: 'o', pattern: 'p' };
   const bad: readonly (readonly [readonly ModuleSpec[], RegExp])[] = [
-    [input('IN', 1), /not among its needs/],
-    [input('IN', 7), /not among its needs/],
+    [input('IN', 1), /not listed in its needs/],
+    [input('IN', 7), /not listed in its needs/],
     [input('IN', 0, 'x'), /declares no output x/],
     [input('../..'), /inputs.variable of module b/],
     [input('A B'), /inputs.variable of module b/],
@@ -304,7 +304,7 @@ test('declarations that cannot work are refused', () => {
           }),
         ),
       ],
-      /at most 64/,
+      /the limit is 64/,
     ],
     [
       [
@@ -313,7 +313,7 @@ test('declarations that cannot work are refused', () => {
           action: { type: 'registered', function: 'f' },
         }),
       ],
-      /registered functions cannot have/,
+      /files, which registered functions do not support/,
     ],
     [[module('a', [], makes({ outputs: [{ name: 'o', pattern: 'x'.repeat(1025) }] }))], /pattern/],
   ];
@@ -380,7 +380,7 @@ test('a bundle that is neither a text nor the blob of its name is refused', () =
     const problem = specProblem(withBundle({ [other]: wrong as unknown as FilesRef }));
     assert.deepEqual(
       [problem?.code, problem?.message],
-      ['PIPELINE_INVALID', `bundle ${other} is neither a text nor the blob of that name`],
+      ['PIPELINE_INVALID', `bundle ${other} must be inline text, or a blob whose CID is that name`],
       JSON.stringify(wrong),
     );
   }

@@ -138,6 +138,6 @@ test('a snapshot that claims more items than it has is damaged, and no records a
   ])
     assert.throws(
       () => fromSections(header, [plain.with(at, expansions)], hooks),
-      /the items of a module of run/,
+      /the foreach items of run/,
     );
 });

@@ -423,7 +423,7 @@ test('what items gave or left can be gone over again', () => {
         module('b', [0], over({ type: 'files', module: 0, output: 'parts' })),
       ]),
     )?.message,
-    'module b: foreach: output parts of module a is not files',
+    'module b: foreach: output parts of module a is not a file output',
   );
   for (const [at, count] of [
     [3, 2],
@@ -668,9 +668,12 @@ test('specifications that cannot be', () => {
   const bad: readonly (readonly [readonly ModuleSpec[], RegExp])[] = [
     [
       [good, module('b', [], over(valueOf(0)))],
-      /goes over the output of a module that is not among its needs/,
+      /iterates over the output of a module that is not listed in its needs/,
     ],
-    [[good, module('b', [0], over(valueOf(0, 'parts')))], /output parts of module a is files/],
+    [
+      [good, module('b', [0], over(valueOf(0, 'parts')))],
+      /output parts of module a is a file output/,
+    ],
     [
       [
         good,
@@ -679,7 +682,7 @@ test('specifications that cannot be', () => {
           action: { type: 'registered', function: 'f' },
         }),
       ],
-      /goes over files, which registered functions do not take/,
+      /iterates over files, which registered functions do not support/,
     ],
     [[good, module('b', [0], over(valueOf(0), { parallelMax: -1 }))], /max-parallel of module b/],
     [
@@ -690,7 +693,10 @@ test('specifications that cannot be', () => {
       /10001 entries/,
     ],
     [[module('b', [], over(list(NaN)))], /foreach.values of module b/],
-    [[module('b', [], over(list(1))), module('b[0]')], /module b\[0\] has the name of an item/],
+    [
+      [module('b', [], over(list(1))), module('b[0]')],
+      /module b\[0\] has the same name as an item/,
+    ],
     [[module('b', [], { policy: { limits: [{ key: '\0x', max: 1 }] } })], /control character/],
   ];
   for (const [modules, says] of bad)

@@ -9,7 +9,7 @@ import type { RunNumber, SessionId } from '../../../src/core/lib/ids.ts';
 import { failed, hooks, module, spec, succeeded, TestCell } from './cells.ts';
 
 const ALWAYS = { text: 'always()', under: 15, open: false };
-const WAITS = 'the run waits for another one of its group';
+const WAITS = 'the run is waiting for another run of its concurrency group';
 
 class GroupCell extends TestCell {
   private count = 0;

@@ -66,7 +66,7 @@ test('a second copy is granted to another node with room, of a module that asks 
   const { cell, run, sessions, module: record } = new Two();
   assert.equal(
     hedgeProblem(cell.state, record, cell.state.sessions.get(sessions[2])),
-    'two copies are executed already',
+    'the module already has two executions',
   );
   assert.equal(cell.state.runs.get(run)!.milliCpuUsed, 2_000);
   const refused = cell.submit(
@@ -89,7 +89,7 @@ test('a second copy is granted to another node with room, of a module that asks 
   );
   assert.equal(
     hedgeProblem(cell.state, cell.module(refused, 2), cell.state.sessions.get(b)),
-    'the run executes 2 modules already',
+    'the run is already running 2 modules',
   );
 });
 

@@ -1,4 +1,4 @@
-/** Goal: what one cell has, another one can go on with, once, whatever the two did meanwhile (PROTOCOL §7). */
+/** Goal: a cell can continue another cell's runs exactly once, whatever both did in between (docs/internals/merges.md). */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { findRun } from '../../../src/core/cell/state/accessors.ts';

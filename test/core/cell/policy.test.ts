@@ -109,7 +109,7 @@ test('a limit holds across runs, within one batch, and until the result', () => 
     fences.map((fence) => fence > 0),
     [true, false, true, false, true],
   );
-  assert.equal(problem(cell, second, 0, b), 'limit nas has no room');
+  assert.equal(problem(cell, second, 0, b), 'limit nas is full');
   assert.deepEqual(
     holdersOf(cell.state, 'nas').map(({ run, module: index, session }) => [run, index, session]),
     [
@@ -215,7 +215,7 @@ test('a leader that gives up waiting for a limited module keeps its limit, and i
   cell.apply({ type: 'release', claims: [{ run, module: 0, fence }], reason: 'timeout' });
   assert.deepEqual(
     [cell.module(run, 0).phase, problem(cell, run, 0, b)],
-    ['ready', 'limit nas has no room'],
+    ['ready', 'limit nas is full'],
   );
   assert.equal(cell.result(run, 0, fence, failed('MODULE_TIMEOUT')), 'duplicate');
   assert.ok(cell.claim(run, 0, b) > 0);
@@ -235,7 +235,7 @@ test('max-parallel bounds the claims of one run', () => {
     fences.map((fence) => fence > 0),
     [true, true, false],
   );
-  assert.equal(problem(cell, run, 2, session), 'the run executes 2 modules already');
+  assert.equal(problem(cell, run, 2, session), 'the run is already running 2 modules');
   cell.result(run, 0, fences[0]!, succeeded());
   assert.ok(cell.claim(run, 2, session) > 0);
 });

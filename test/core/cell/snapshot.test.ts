@@ -151,7 +151,7 @@ test('a section that is encoded after its run moved on is a bug that is caught',
   const run = cell.submit([module('x')]);
   const [section] = toSections(cell.state).runs;
   cell.apply({ type: 'cancel', run, reason: '' });
-  assert.throws(() => section!.plain(), /before its run changes/);
+  assert.throws(() => section!.plain(), /must not change while its section is encoded/);
 });
 
 /** All copies of a plain form in which one item is replaced or missing. */

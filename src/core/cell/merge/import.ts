@@ -158,11 +158,11 @@ export function adopt(state: CellState, command: Adopt): Applied {
   const plain = all === undefined ? undefined : state.hooks.decodeParcel(all);
   const events: CellEvent[] = [];
   try {
-    unpack(state, cell, new PlainReader(plain, 'parcel'), events);
+    unpack(state, cell, new PlainReader(plain, 'merge chunk'), events);
   } catch (error) {
     if (!isSkeinError(error, 'LOG_DAMAGED')) throw error;
     return {
-      reply: refuse('REQUEST_INVALID', `a parcel of cell ${cell}: ${error.message}`),
+      reply: refuse('REQUEST_INVALID', `invalid merge chunk from cell ${cell}: ${error.message}`),
       events,
     };
   }
@@ -186,12 +186,12 @@ function unpack(state: CellState, cell: CellId, reader: PlainReader, events: Cel
     state.sharedRevision = state.appliedIndex;
   } else if (what === 'run') {
     const homes = reader.list().map((item): Home => {
-      const home = new PlainReader(item, 'home');
+      const home = new PlainReader(item, 'origin of a run');
       return { cell: home.text() as CellId, number: home.count() };
     });
     takeRun(state, sender, homes, reader.list(), events);
     if (sender.position >= eventPosition(state)) passEvents(state, sender.position);
-  } else throw damaged(`${what} is not known`);
+  } else throw damaged(`unknown merge chunk type ${what}`);
 }
 
 /**
@@ -225,7 +225,8 @@ function readSender(reader: PlainReader): Sender {
     partedAt: reader.count(),
     level: reader.remaining > 0 ? reader.count() : 0,
   };
-  if (sender.position > POSITION_MAX) throw damaged(`a cell at entry ${sender.position}`);
+  if (sender.position > POSITION_MAX)
+    throw damaged(`the sender's event position ${sender.position} is out of range`);
   return sender;
 }
 
@@ -239,7 +240,7 @@ function isNews(state: CellState, sender: Sender, pause: Pause | null): pause is
 
 function readHousehold(reader: PlainReader): Household {
   const each = (list: readonly Plain[], most: number): PlainReader[] => {
-    if (list.length > most) throw damaged(`a list of ${list.length}`);
+    if (list.length > most) throw damaged(`a list has ${list.length} items; the limit is ${most}`);
     return list.map((item) => new PlainReader(item, 'item'));
   };
   const nodes = (): readonly NodeId[] =>
@@ -355,7 +356,7 @@ function takeRun(
   events: CellEvent[],
 ): void {
   const [home] = homes;
-  if (home === undefined) throw damaged('a run from nowhere');
+  if (home === undefined) throw damaged('an imported run has no origin');
   const number = runOfEntry(state.appliedIndex);
   const run: Writable<RunRecord> = readForeignRun(state, plain, { home, number });
   if (!mutant(state.hooks, 'foreign-times-kept')) takeTimes(run, state.now - sender.now);

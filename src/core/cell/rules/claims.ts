@@ -34,8 +34,8 @@ export function claimProblem(
   if (session === undefined) return 'unknown session';
   if (module.phase !== 'ready') return `the module is ${module.phase}`;
   if (openNeeds(module) !== 0 && !mutant(state.hooks, 'claim-before-needs'))
-    return 'needs are not done';
-  if (module.notBefore > state.now) return 'waits for its retry';
+    return 'its dependencies have not finished';
+  if (module.notBefore > state.now) return 'its retry delay has not passed';
   const admission = admissionProblem(state, module);
   return admission === '' ? nodeProblem(state, module.requirement, session) : admission;
 }

@@ -70,7 +70,7 @@ export function nodeCameOver(state: CellState, node: NodeId): CellEvent[] {
 export function vouch(state: CellState, command: Extract<Command, { type: 'vouch' }>): Applied {
   const { node, by } = command;
   if (node === '' || node.length > NAME_LENGTH_MAX || !node.isWellFormed())
-    return { reply: refuse('NODE_NOT_FOUND', 'not a node id'), events: [] };
+    return { reply: refuse('NODE_NOT_FOUND', 'the node id is not valid'), events: [] };
   const events: CellEvent[] = [];
   for (const rival of state.kin.rivals.values()) {
     if (!rival.absent.includes(node)) continue;
@@ -79,7 +79,13 @@ export function vouch(state: CellState, command: Extract<Command, { type: 'vouch
     events.push(...setRival(state, { ...rival, absent, vouched }));
   }
   if (events.length === 0)
-    return { reply: refuse('NODE_NOT_FOUND', 'nothing waits for this node'), events };
+    return {
+      reply: refuse(
+        'NODE_NOT_FOUND',
+        'no run is waiting for this node, so there is nothing to confirm',
+      ),
+      events,
+    };
   return { reply: ok, events };
 }
 
@@ -91,7 +97,10 @@ export function insist(state: CellState): Applied {
   const yielding = [...state.kin.rivals.values()].filter(({ yields }) => yields);
   if (yielding.length === 0)
     return {
-      reply: refuse('REQUEST_INVALID', 'this cell goes on with all that it has'),
+      reply: refuse(
+        'REQUEST_INVALID',
+        'no runs are waiting for lost nodes, so there is nothing to recover',
+      ),
       events: [],
     };
   state.kin.generation += 1;
@@ -117,7 +126,10 @@ export function endRival(
   if (rival === undefined) return { reply: ok, events: [] };
   if (to === 'over') return { reply: ok, events: setRival(state, { ...rival, over: true }) };
   if (!isSilent(rival))
-    return { reply: refuse('REQUEST_INVALID', 'its nodes may still lead it'), events: [] };
+    return {
+      reply: refuse('REQUEST_INVALID', 'the diverged cell still has nodes that could lead it'),
+      events: [],
+    };
   state.kin.rivals.delete(cell);
   return { reply: ok, events: [changed(state)] };
 }

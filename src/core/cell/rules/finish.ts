@@ -98,8 +98,8 @@ function closeModule(
   note: string,
   events: CellEvent[],
 ): void {
-  assert(isFinal(phase) && !isFinal(module.phase), 'a module ends once');
-  assert(module.session === 0, 'a final module has no live claim');
+  assert(isFinal(phase) && !isFinal(module.phase), 'a module must end exactly once');
+  assert(module.session === 0, 'a final module must not have a live claim');
   setPhase(state, module, phase, note);
   const writable = editModule(state, module);
   writable.finishedAt = state.now;
@@ -136,7 +136,7 @@ function releaseWave(
     if (module.phase !== 'waiting') continue;
     assert(
       module.waitingOn === 0 || mutant(state.hooks, 'claim-before-needs'),
-      'what a wave needs is in earlier ones',
+      'the dependencies of a wave must be in earlier waves',
     );
     if (begin(state, module, events)) releaseChildren(state, module, events);
   }
@@ -580,7 +580,7 @@ export function maybeEndRun(state: CellState, run: RunRecord, events: CellEvent[
     (module) => isFault(module) && (run.expansions.get(module.index)?.failed ?? 0) === 0,
   );
   const [first] = all;
-  assert(first !== undefined, 'a module failed, and not for one of its items');
+  assert(first !== undefined, 'a failed run must have a failed module or item');
   endRun(state, run, 'failed', failuresText(state, first, all.length), events);
 }
 
@@ -712,7 +712,7 @@ function endOpen(state: CellState, run: RunRecord, note: string, events: CellEve
 }
 
 function cancelModules(state: CellState, run: RunRecord, note: string, events: CellEvent[]): void {
-  assert(!isRunFinal(run.phase), 'only a live run is cancelled');
+  assert(!isRunFinal(run.phase), 'only a live run can be cancelled');
   for (const module of run.modules) {
     if (!isFinal(module.phase)) cancelModule(state, module, note, events);
   }

@@ -37,15 +37,15 @@ export function hedgeProblem(
   if (module === undefined) return 'unknown module';
   if (session === undefined) return 'unknown session';
   if (module.phase !== 'claimed') return `the module is ${module.phase}`;
-  if (module.hedge !== null) return 'two copies are executed already';
+  if (module.hedge !== null) return 'the module already has two executions';
   // A failure is not counted while another execution is running, so repeated hedging could continue
   // forever.
   if (module.hedged && !mutant(state.hooks, 'hedge-without-end'))
-    return 'it has had its second copy';
-  if (state.awaitingCopies.has(module.fence)) return 'its first copy has been executed';
-  if (module.nodeId === session.nodeId) return 'its first copy is on this node';
+    return 'the claim has already been hedged once';
+  if (state.awaitingCopies.has(module.fence)) return 'the first execution has already finished';
+  if (module.nodeId === session.nodeId) return 'the first execution is on this node';
   if (!isHedgeable(module) && !mutant(state.hooks, 'hedge-unasked'))
-    return 'it is not to be hedged';
+    return 'the module does not allow hedging';
   const admission = admissionProblem(state, module);
   return admission === '' ? nodeProblem(state, module.requirement, session) : admission;
 }

@@ -55,8 +55,8 @@ export function invalidate(
  * rule.
  */
 export function invalidateProblem(state: CellState, module: ModuleRecord): string {
-  if (!areFilesMissed(module)) return 'nobody needs what it left';
-  return presentHolders(state, module).length > 0 ? 'a node that has it is there' : '';
+  if (!areFilesMissed(module)) return 'its outputs are no longer needed';
+  return presentHolders(state, module).length > 0 ? 'a live node still has its outputs' : '';
 }
 
 function invalidateOne(state: CellState, module: ModuleRecord, events: CellEvent[]): void {

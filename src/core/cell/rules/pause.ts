@@ -25,7 +25,8 @@ export function runPause(
 ): Applied {
   const { run: number, on, reason } = command;
   const run = state.runs.get(number);
-  if (run === undefined) return { reply: refuse('RUN_NOT_FOUND', `no run ${number}`), events: [] };
+  if (run === undefined)
+    return { reply: refuse('RUN_NOT_FOUND', `run ${number} does not exist`), events: [] };
   if (isRunFinal(run.phase))
     return {
       reply: refuse(
@@ -106,7 +107,7 @@ export function nodeDrain(
 ): Applied {
   const { node, on } = command;
   if (node === '' || node.length > NAME_LENGTH_MAX || !node.isWellFormed())
-    return { reply: refuse('NODE_NOT_FOUND', 'not a node id'), events: [] };
+    return { reply: refuse('NODE_NOT_FOUND', 'the node id is not valid'), events: [] };
   if (state.level >= TABLES_LEVEL) {
     const row = { table: 'drains', key: node, row: '', write: writeOf(state, command) };
     return on ? put(state, { ...row, value: encodeValue('drains', {}) }) : remove(state, row);
@@ -114,7 +115,10 @@ export function nodeDrain(
   if (state.drained.has(node) === on) return { reply: ok, events: [] };
   if (on && state.drained.size >= DRAINED_NODES_MAX)
     return {
-      reply: refuse('LIMIT_EXCEEDED', `${DRAINED_NODES_MAX} nodes are draining`),
+      reply: refuse(
+        'LIMIT_EXCEEDED',
+        `at most ${DRAINED_NODES_MAX} nodes can be drained at a time`,
+      ),
       events: [],
     };
   if (on) state.drained.add(node);

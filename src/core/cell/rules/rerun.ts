@@ -41,20 +41,21 @@ export function* prepareRerun(
   command: Rerun,
   slice: Slice,
 ): Generator<undefined, RunRecord | SpecProblem> {
-  assert(state.cellId !== '', 'runs are those of a founded cell');
+  assert(state.cellId !== '', 'the cell must be initialised before a rerun');
   const before = state.runs.get(command.run);
-  if (before === undefined) return { code: 'RUN_NOT_FOUND', message: `no run ${command.run}` };
+  if (before === undefined)
+    return { code: 'RUN_NOT_FOUND', message: `run ${command.run} does not exist` };
   if (!isRunFinal(before.phase))
     return {
       code: 'RUN_LIVE',
-      message: `run ${before.shortId} has not ended yet; only finished runs are run again`,
+      message: `run ${before.shortId} has not finished yet; only finished runs can be rerun`,
     };
   const spec =
     before.source === null ? undefined : yield* state.hooks.decodeSubmit(before.source, slice);
   if (spec === undefined)
     return {
       code: 'RUN_SPEC_GONE',
-      message: `the specification of run ${before.shortId} is not kept any more: submit its pipeline again`,
+      message: `the spec of run ${before.shortId} is no longer stored; submit its pipeline again`,
     };
   const checked = yield* checkInSlices(spec, slice);
   if ('code' in checked) return checked;
@@ -81,7 +82,10 @@ export function* prepareRerun(
   const isDone =
     run.flow !== null && before.phase === 'succeeded' && countOf(before, 'failed') === 0;
   if (countOf(run, 'succeeded') === run.modules.length || (isDone && again.size === 0))
-    return { code: 'RUN_SUCCEEDED', message: `nothing of run ${before.shortId} has failed` };
+    return {
+      code: 'RUN_SUCCEEDED',
+      message: `run ${before.shortId} has no failed modules to rerun`,
+    };
   return run;
 }
 

@@ -54,12 +54,13 @@ export function retire(state: CellState, numbers: readonly RunNumber[], events: 
 /** Removes one finished run at a user's request. */
 export function removeRun(state: CellState, number: RunNumber): Applied {
   const run = state.runs.get(number);
-  if (run === undefined) return { reply: refuse('RUN_NOT_FOUND', `no run ${number}`), events: [] };
+  if (run === undefined)
+    return { reply: refuse('RUN_NOT_FOUND', `run ${number} does not exist`), events: [] };
   if (!isRunFinal(run.phase))
     return {
       reply: refuse(
         'RUN_LIVE',
-        `run ${run.shortId} has not ended yet: only finished runs are removed`,
+        `run ${run.shortId} has not finished yet; only finished runs can be removed`,
       ),
       events: [],
     };

@@ -47,7 +47,7 @@ export function sessionOpen(state: CellState, index: LogIndex, command: SessionO
     return {
       reply: refuse(
         'REQUEST_INVALID',
-        'the session cannot be kept: a name or a capability is out of range',
+        'cannot open the session: a name or a capability of the node is out of range',
       ),
       events: [],
     };
@@ -55,13 +55,16 @@ export function sessionOpen(state: CellState, index: LogIndex, command: SessionO
     return {
       reply: refuse(
         'LIMIT_EXCEEDED',
-        `a session lists at most ${ITEMS_PER_ENTRY_MAX} running claims`,
+        `a session can list at most ${ITEMS_PER_ENTRY_MAX} running claims`,
       ),
       events: [],
     };
   const before = state.sessions.get(state.sessionOfNode.get(node) ?? 0);
   if (before === undefined && state.sessions.size >= SESSIONS_MAX)
-    return { reply: refuse('LIMIT_EXCEEDED', `${SESSIONS_MAX} sessions are open`), events: [] };
+    return {
+      reply: refuse('LIMIT_EXCEEDED', `the cluster has reached its limit of ${SESSIONS_MAX} nodes`),
+      events: [],
+    };
   const events: CellEvent[] = [];
   const session: SessionRecord = {
     id: sessionOfEntry(index),
@@ -196,7 +199,7 @@ function closeSession(
     returnClaim(state, module, note, events);
   }
   endingsAreOver(state, session.id, events);
-  assert(session.claims.size === 0, 'a closed session holds nothing');
+  assert(session.claims.size === 0, 'a closed session must have no claims');
   state.sessions.delete(session.id);
   if (state.sessionOfNode.get(session.nodeId) === session.id)
     state.sessionOfNode.delete(session.nodeId);

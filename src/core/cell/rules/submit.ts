@@ -71,7 +71,7 @@ function* prepareParts(
 ): Generator<undefined, PreparedRun> {
   const spec = yield* state.hooks.decodeSubmit(yield* joined(parts, slice), slice);
   if (spec === undefined)
-    return { code: 'REQUEST_INVALID', message: 'the parts do not make a submit' };
+    return { code: 'REQUEST_INVALID', message: 'the parts of the submit cannot be decoded' };
   return yield* prepareSpec(state, index, command, spec, slice);
 }
 
@@ -82,7 +82,7 @@ function* prepareSpec(
   spec: RunSpec,
   slice: Slice,
 ): Generator<undefined, PreparedRun> {
-  assert(state.cellId !== '', 'runs are submitted to a founded cell');
+  assert(state.cellId !== '', 'the cell must be initialised before a submit');
   const checked = yield* checkInSlices(spec, slice);
   if ('code' in checked) return checked;
   return yield* newRunInSlices(
@@ -124,24 +124,35 @@ export function submit(
 ): Applied {
   const stored = answerForKey(state, requestKey);
   if (stored !== undefined) return refused(stored);
-  assert(prepared !== undefined, 'a submit that is not answered already is prepared');
+  assert(prepared !== undefined, 'a submit with a new request key must have been prepared');
   if ('code' in prepared) return refused(refuse(prepared.code, prepared.message));
   const run = prepared;
   assert(
     run.number === runOfEntry(state.appliedIndex) && run.submittedAt === state.now,
-    'a run is prepared for its entry',
+    'a run must be prepared for the entry that adds it',
   );
   if (state.runs.size - state.finished.size >= LIVE_RUNS_MAX)
-    return refused(refuse('LIMIT_EXCEEDED', `${LIVE_RUNS_MAX} runs are live`));
+    return refused(
+      refuse(
+        'LIMIT_EXCEEDED',
+        `the cluster has reached its limit of ${LIVE_RUNS_MAX} unfinished runs`,
+      ),
+    );
   if (state.liveModules + run.modules.length > LIVE_MODULES_MAX) {
     return refused(
-      refuse('LIMIT_EXCEEDED', `live runs would have more than ${LIVE_MODULES_MAX} modules`),
+      refuse(
+        'LIMIT_EXCEEDED',
+        `this run would exceed the limit of ${LIVE_MODULES_MAX} modules in unfinished runs`,
+      ),
     );
   }
   const { concurrency } = run.spec;
   if (concurrency?.queue === 'max' && waitingIn(state, concurrency) >= GROUP_WAITING_MAX)
     return refused(
-      refuse('LIMIT_EXCEEDED', `${GROUP_WAITING_MAX} runs of group ${concurrency.group} wait`),
+      refuse(
+        'LIMIT_EXCEEDED',
+        `concurrency group ${concurrency.group} has reached its limit of ${GROUP_WAITING_MAX} waiting runs`,
+      ),
     );
   state.runs.set(run.number, run);
   const writable = editRun(state, run);

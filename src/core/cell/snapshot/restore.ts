@@ -80,17 +80,18 @@ export function fromSections(header: Plain, runs: readonly Plain[], hooks: CellH
     const expected = readHeader(state, new PlainReader(header, 'header'));
     const records = runs.map((plain) => readRun(state, new PlainReader(plain, 'run')));
     for (const run of records.sort((a, b) => a.number - b.number)) {
-      if (state.runs.has(run.number)) throw damaged(`run ${run.number} is there twice`);
+      if (state.runs.has(run.number)) throw damaged(`run ${run.number} appears twice`);
       state.runs.set(run.number, run);
     }
-    if (state.runs.size !== expected) throw damaged(`${state.runs.size} runs of ${expected}`);
+    if (state.runs.size !== expected)
+      throw damaged(`found ${state.runs.size} runs, but the header lists ${expected}`);
     derive(state);
   } catch (error) {
     if (error instanceof SkeinError) throw error;
     // Malformed data that no explicit check catches is still damage, not a bug in this reader.
     throw new SkeinError(
       'LOG_DAMAGED',
-      'snapshot: it does not have the form of a cell',
+      'snapshot: the data is malformed',
       {},
       { cause: error as Error },
     );
@@ -210,7 +211,7 @@ function readHeader(
   const runs = reader.count();
   if (format > SNAPSHOT_FORMAT_MIN) state.level = reader.count();
   if (state.level > LEVEL)
-    throw newer(`is of level ${state.level}, and this version understands up to ${LEVEL}`);
+    throw newer(`has level ${state.level}, but this version supports levels up to ${LEVEL}`);
   const kin = reader.remaining > 0 ? reader.listOrNull() : null;
   if (kin !== null) readKin(state, kin);
   if (reader.remaining > 0) {
@@ -240,9 +241,11 @@ function readRequests(state: CellState, list: readonly Plain[]): void {
 function readFormat(reader: PlainReader): number {
   const format = reader.count();
   if (format > SNAPSHOT_FORMAT)
-    throw newer(`has format ${format}, and this version reads formats up to ${SNAPSHOT_FORMAT}`);
+    throw newer(`has format ${format}, but this version reads formats up to ${SNAPSHOT_FORMAT}`);
   if (format < SNAPSHOT_FORMAT_MIN)
-    throw damaged(`format ${format}, the oldest is ${SNAPSHOT_FORMAT_MIN}`);
+    throw damaged(
+      `format ${format} is older than the oldest supported format, ${SNAPSHOT_FORMAT_MIN}`,
+    );
   return format;
 }
 
@@ -280,7 +283,7 @@ function readEnding(state: CellState, reader: PlainReader): void {
     keys.length === 0 ||
     new Set(keys).size !== keys.length
   )
-    throw damaged(`the ending claim ${claim.fence}`);
+    throw damaged(`the stopping claim ${claim.fence} is invalid`);
   state.ending.set(claim.fence, { ...claim, keys });
   for (const key of keys) addSeat(state, key, claim);
 }
@@ -295,7 +298,8 @@ function readSessions(state: CellState, list: readonly Plain[]): void {
     const capabilities = item.json() as Capabilities;
     const openedAt = item.count();
     item.end();
-    if (!capabilitiesFit(capabilities)) throw damaged(`capabilities of session ${id}`);
+    if (!capabilitiesFit(capabilities))
+      throw damaged(`the capabilities of session ${id} are invalid`);
     if (state.sessions.has(id) || state.sessionOfNode.has(nodeId))
       throw damaged(`node ${nodeId} has two sessions`);
     state.sessions.set(id, {
@@ -321,7 +325,8 @@ function readUnfinished(state: CellState, list: readonly Plain[]): void {
     const parts = item.count();
     const at = item.count();
     const received = item.list().map((part) => (part instanceof Uint8Array ? part : undefined));
-    if (received.length !== parts) throw damaged(`unfinished submit ${key}`);
+    if (received.length !== parts)
+      throw damaged(`the unfinished submit ${key} has the wrong number of parts`);
     const bytes = received.reduce((sum, part) => sum + (part?.length ?? 0), 0);
     state.unfinished.set(key, { parts, received, bytes, at });
     state.unfinishedBytes += bytes;
@@ -330,7 +335,7 @@ function readUnfinished(state: CellState, list: readonly Plain[]): void {
 
 function pick<T>(values: readonly T[], ordinal: number, what: string): T {
   const value = values[ordinal];
-  if (value === undefined) throw damaged(`${what} ${ordinal}`);
+  if (value === undefined) throw damaged(`unknown ${what} ${ordinal}`);
   return value;
 }
 
@@ -401,11 +406,14 @@ function readRun(state: CellState, reader: PlainReader, place?: Place): RunRecor
   const summary = reader.flag();
   const spec = readSpec(reader.list(), summary);
   const problem = specProblem(spec);
-  if (problem !== undefined) throw damaged(`the spec of run ${number}: ${problem.message}`);
-  if (state.cellId === '') throw damaged('runs without a cell');
+  if (problem !== undefined)
+    throw damaged(`the spec of run ${number} is invalid: ${problem.message}`);
+  if (state.cellId === '') throw damaged('there are runs but no cell id');
   const run: Writable<RunRecord> = newRun(home, number, spec, requestKey, submittedAt, revision);
   if ((phase === 'paused') !== (paused !== null))
-    throw damaged(`run ${number} is ${phase}, and ${paused === null ? 'not ' : ''}paused`);
+    throw damaged(
+      `run ${number} is ${phase}, but has ${paused === null ? 'no' : 'a'} pause record`,
+    );
   Object.assign(run, {
     phase,
     startedAt,
@@ -419,7 +427,9 @@ function readRun(state: CellState, reader: PlainReader, place?: Place): RunRecor
   const modules = reader.list();
   readExpansions(run, expansions, modules.length);
   if (modules.length !== run.modules.length)
-    throw damaged(`run ${number} has ${modules.length} modules, its spec ${run.modules.length}`);
+    throw damaged(
+      `run ${number} has ${modules.length} modules, but its spec has ${run.modules.length}`,
+    );
   const nodes = textsOf(reader.list()) as NodeId[];
   modules.forEach((plain, i) => readModule(state, run.modules[i]!, plain, nodes));
   run.source = reader.bytesOrNull();
@@ -440,12 +450,12 @@ function readFlow({ number, spec, modules }: RunRecord, reader: PlainReader): Fl
   const ending = reader.listOrNull();
   reader.end();
   if (standings?.length !== spec.modules.length || standings.some((one) => one > UNDER_ALL))
-    throw damaged(`how the modules of run ${number} stand`);
+    throw damaged(`the module statuses of run ${number} are invalid`);
   const answers = new Map<number, number>();
   for (let at = 0; at < pairs.length; at += 2) {
     const [position, under] = [pairs[at]!, pairs[at + 1]];
     if (modules[position] === undefined || under === undefined)
-      throw damaged(`the conditions of run ${number}`);
+      throw damaged(`the condition results of run ${number} are invalid`);
     answers.set(position, under);
   }
   return {
@@ -471,7 +481,7 @@ function readUnconfirmed({ number, phase, modules, unconfirmed }: RunRecord, ind
     module.reusedFrom === 0 ||
     module.outcome?.files === undefined
   )
-    throw damaged(`files that run ${number} took over`);
+    throw damaged(`run ${number} lists unconfirmed files for a module that reused none`);
   unconfirmed.add(index);
 }
 
@@ -494,7 +504,7 @@ function readExpansions(run: RunRecord, list: readonly Plain[], modulesMax: numb
       run.modules.length + count > modulesMax ||
       run.expansions.has(template.index)
     )
-      throw damaged(`the items of a module of run ${run.number}`);
+      throw damaged(`the foreach items of run ${run.number} are invalid`);
     appendItems(run, template, count);
     run.counts[phaseOrdinal.ready]! += count;
   }
@@ -527,7 +537,7 @@ function readModule(
     earlier.push({ fence: item.count(), nodeId: item.text() as NodeId });
   writable.earlier = earlier;
   const hedge = reader.listOrNull();
-  writable.hedge = hedge === null ? null : readHedge(new PlainReader(hedge, 'second copy'));
+  writable.hedge = hedge === null ? null : readHedge(new PlainReader(hedge, 'hedge'));
   writable.hedged = reader.flag();
   writable.notBefore = reader.count();
   writable.startedAt = reader.count();
@@ -544,7 +554,7 @@ function readModule(
   writable.inputsMissed = reader.count();
   if (reader.remaining > 0) {
     writable.readyAt = reader.count();
-    writable.past = Array.from(each(reader.list(), 'execution that is over'), readPast);
+    writable.past = Array.from(each(reader.list(), 'past execution'), readPast);
   }
   if (reader.remaining > 0) raiseMemory(module, reader.count());
   reader.end();
@@ -612,7 +622,7 @@ function derive(state: CellState): void {
   }
   for (const group of state.groups.values()) sortGroup(group);
   if (awaitingCopies !== state.awaitingCopies.size)
-    throw damaged('a claim that waits for copies and is none');
+    throw damaged('a claim that is waiting for copies does not exist');
   const finished = [...state.runs.values()].filter((run) => isRunFinal(run.phase));
   for (const run of finished.sort((a, b) => a.finishedAt - b.finishedAt || a.number - b.number))
     addFinished(state, run);
@@ -622,7 +632,9 @@ function deriveRun(state: CellState, run: RunRecord): void {
   for (const module of run.modules) deriveModule(state, run, module);
   const final = isRunFinal(run.phase);
   if (run.source !== null && !final)
-    throw damaged(`run ${run.number} is ${run.phase} and keeps its specification to be run again`);
+    throw damaged(
+      `run ${run.number} is ${run.phase} but has a stored spec, which only finished runs have`,
+    );
   if (final !== isDone(run) || final !== run.summary)
     throw damaged(`run ${run.number} is ${run.phase} with ${openModules(run)} open modules`);
   if (final) return;
@@ -650,9 +662,7 @@ function deriveModule(state: CellState, run: RunRecord, module: ModuleRecord): v
   const where = `module ${module.index} of run ${run.number}`;
   if (module.cacheKey !== '') {
     if (module.phase !== 'succeeded' || state.cache.has(module.cacheKey))
-      throw damaged(
-        `${where} has the key of a result that it does not have, or that another one has`,
-      );
+      throw damaged(`${where} has a cache key without a result, or shares its cache key`);
     state.cache.set(module.cacheKey, module);
   }
   // Claimed modules are exempt, because they keep running when a dependency or an earlier wave
@@ -661,12 +671,12 @@ function deriveModule(state: CellState, run: RunRecord, module: ModuleRecord): v
     (module.phase === 'waiting' || module.phase === 'ready') &&
     module.phase !== restPhase(module)
   )
-    throw damaged(`${where} is ${module.phase} with ${module.waitingOn} needs open`);
+    throw damaged(`${where} is ${module.phase} with ${module.waitingOn} open dependencies`);
   if (isItem) deriveItem(module, where);
   // A finished run's spec no longer records which modules had `foreach`, so only the phase is
   // checked.
   else if (module.phase === 'expanded' && !run.expansions.has(module.index))
-    throw damaged(`${where} has no items`);
+    throw damaged(`${where} is expanded but has no items`);
   if ((module.phase === 'claimed') !== (module.session !== 0))
     throw damaged(`${where} is ${module.phase} in session ${module.session}`);
   const totals = run as Writable<RunRecord>;
@@ -674,7 +684,7 @@ function deriveModule(state: CellState, run: RunRecord, module: ModuleRecord): v
   totals.valuesBytes += valuesBytes(module.outcome);
   totals.tailsLength += (module.outcome?.tail.length ?? 0) + tailsOf(module.executions);
   if (module.session === 0) {
-    if (module.hedge !== null) throw damaged(`${where} has a second copy of nothing`);
+    if (module.hedge !== null) throw damaged(`${where} has a hedge but no claim`);
     return;
   }
   deriveClaim(state, module, module.fence, module.session, module.nodeId, where);
@@ -686,7 +696,7 @@ function deriveModule(state: CellState, run: RunRecord, module: ModuleRecord): v
     hedge.nodeId === module.nodeId ||
     hedge.fence <= module.fence
   )
-    throw damaged(`the second copy of ${where}`);
+    throw damaged(`the hedge of ${where} is invalid`);
   totals.hedges++;
   deriveClaim(state, module, hedge.fence, hedge.session, hedge.nodeId, where);
 }
@@ -696,7 +706,7 @@ function deriveItem(item: ModuleRecord, where: string): void {
   const { phase } = item.run.modules[item.template]!;
   if (isFinal(item.phase)) expansion.open--;
   else if (phase !== 'expanded')
-    throw damaged(`${where} is ${item.phase}, and its module ${phase}`);
+    throw damaged(`${where} is ${item.phase}, but its foreach module is ${phase}`);
   if (item.phase === 'failed') expansion.failed++;
   if (item.phase === 'claimed') expansion.claimed++;
 }
@@ -711,8 +721,8 @@ function deriveClaim(
 ): void {
   const session = state.sessions.get(id);
   if (session === undefined || session.nodeId !== node || session.claims.has(fence))
-    throw damaged(`${where} is claimed by nobody`);
-  if (state.ending.has(fence)) throw damaged(`${where} is claimed and told to stop`);
+    throw damaged(`${where} has a claim without a matching session`);
+  if (state.ending.has(fence)) throw damaged(`${where} has a claim that is both live and stopping`);
   const holder = session as Writable<typeof session>;
   session.claims.set(fence, module);
   if (state.awaitingCopies.has(fence)) {

@@ -62,7 +62,7 @@ export function sectionOf(run: RunRecord): RunSection {
   const { revision } = run;
   const plainInSlices = function* (slice: Slice): Generator<undefined, Plain> {
     const plain = yield* runPlain(run, slice);
-    assert(run.revision === revision, 'a section is encoded before its run changes');
+    assert(run.revision === revision, 'a run must not change while its section is encoded');
     return plain;
   };
   return { run: run.number, revision, plain: () => drained(plainInSlices), plainInSlices };

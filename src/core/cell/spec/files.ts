@@ -160,13 +160,13 @@ export function inputsProblem(
   for (const input of files?.inputs ?? []) {
     if ('param' in input) {
       if (filesOfParam(params, input.param) === undefined)
-        return `module ${name}: input ${input.variable}: parameter ${input.param} is no files`;
+        return `module ${name}: input ${input.variable}: parameter ${input.param} is not a file or directory`;
       continue;
     }
     const { variable, module, output } = input;
     const source = modules[module];
     if (source === undefined || !needs.includes(module))
-      return `module ${name}: input ${variable} comes from a module that is not among its needs`;
+      return `module ${name}: input ${variable} comes from a module that is not listed in its needs`;
     if (!filesOf(source).outputs.some((declared) => declared.name === output))
       return `module ${name}: input ${variable}: module ${source.name} declares no output ${output}`;
   }
@@ -459,7 +459,7 @@ export function readFilesRefPlain(plain: readonly Plain[]): FilesRef {
 function readRef(reader: PlainReader): FilesRef {
   const word = reader.text();
   const kind = kinds.find((known) => known === word);
-  if (kind === undefined) throw damaged(`files of kind ${word}`);
+  if (kind === undefined) throw damaged(`unknown kind of files: ${word}`);
   const ref: FilesRef = {
     kind,
     cid: reader.text() as Cid,

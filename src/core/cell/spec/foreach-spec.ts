@@ -18,19 +18,19 @@ export function foreachProblem(
   if (foreach === undefined || foreach.source.type === 'list') return '';
   const { source } = foreach;
   if (source.type !== 'value' && !kindOf(action).hasFiles)
-    return `module ${name}: foreach goes over files, which registered functions do not take`;
+    return `module ${name}: foreach iterates over files, which registered functions do not support`;
   if (source.type === 'param')
     return filesOfParam(params, source.param) === undefined
-      ? `module ${name}: foreach: parameter ${source.param} is no files`
+      ? `module ${name}: foreach: parameter ${source.param} is not a file or directory`
       : '';
   const { type, module, output } = source;
   const from = modules[module];
   if (from === undefined || !needs.includes(module))
-    return `module ${name}: foreach goes over the output of a module that is not among its needs`;
+    return `module ${name}: foreach iterates over the output of a module that is not listed in its needs`;
   const isFiles = filesOf(from).outputs.some((declared) => declared.name === output);
   return isFiles === (type === 'files')
     ? ''
-    : `module ${name}: foreach: output ${output} of module ${from.name} is ${isFiles ? 'files' : 'not files'}`;
+    : `module ${name}: foreach: output ${output} of module ${from.name} is ${isFiles ? 'a file output, not a value' : 'not a file output'}`;
 }
 
 /**
@@ -69,5 +69,7 @@ export function itemNameProblem(modules: readonly ModuleSpec[]): string {
   );
   if (templates.size === 0) return '';
   const clash = modules.find(({ name }) => templates.has(/^(.*)\[\d+\]$/s.exec(name)?.[1] ?? ''));
-  return clash === undefined ? '' : `module ${clash.name} has the name of an item`;
+  return clash === undefined
+    ? ''
+    : `module ${clash.name} has the same name as an item of a foreach`;
 }

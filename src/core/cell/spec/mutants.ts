@@ -54,26 +54,23 @@ export const cellMutants = [
   {
     name: 'rivals-ignored',
     rule: '§7 rivals',
-    breaks:
-      'An effectful module is claimed though another cell that has its run may still be led, and execute it.',
+    breaks: 'An effectful module is claimed although a diverged cell may still be running it.',
   },
   {
     name: 'foreign-times-kept',
     rule: '§7 adopt',
-    breaks:
-      'A run that comes from another cell keeps the times of that one, whatever its clock said.',
+    breaks: 'The timestamps of an imported run are not corrected for the clock of its source cell.',
   },
   {
     name: 'events-go-back',
     rule: '§7 adopt',
-    breaks:
-      'The sequences of events are those of each cell by itself, also where cells have merged.',
+    breaks: 'Event sequence numbers do not advance past those of a merged cell.',
   },
   {
     name: 'effects-not-taken',
     rule: '§7 adopt',
     breaks:
-      'An effectful module that has ended in another cell counts only if it was made of the same as here.',
+      'An effectful module that finished in another cell counts only if it had the same inputs.',
   },
   {
     name: 'merge-target-forgotten',
@@ -85,50 +82,50 @@ export const cellMutants = [
     name: 'rivals-left-behind',
     rule: '§7 rivals',
     breaks:
-      'A cell that takes another one in does not wait for those that this one has waited for.',
+      'A merge target does not wait for the diverged cells that the merge source was waiting for.',
   },
   {
     name: 'uncertain-ids-kept',
     rule: '§7 successor',
-    breaks:
-      'A successor calls runs by the ids of the old cell also where that may have given them to others.',
+    breaks: 'A successor keeps run ids that its predecessor may have given to other runs.',
   },
   {
     name: 'twins-forgotten',
     rule: '§7 adopt',
-    breaks: 'A run that was cancelled as a twin and removed goes on in a part that comes late.',
+    breaks:
+      'A duplicate run that was cancelled and removed continues when another side merges later.',
   },
   {
     name: 'twins-end-each-other',
     rule: '§7 adopt',
-    breaks: 'A run is cancelled for the sake of its twin, which was cancelled for its sake.',
+    breaks: 'Two duplicate runs are each cancelled in favour of the other.',
   },
   {
     name: 'fences-not-spread',
     rule: '§7 successor',
-    breaks: 'Two parts that go on from the same entry give the same fences.',
+    breaks: 'Two cells that continue from the same entry issue the same fences.',
   },
   {
     name: 'fences-not-raised',
     rule: '§7 adopt',
-    breaks: 'Claims of a run that was taken in may get lower fences than it had.',
+    breaks: 'New claims of an imported run may get lower fences than its earlier claims.',
   },
   {
     name: 'yield-ignored',
     rule: '§7 rivals',
-    breaks: 'Runs are gone on with that were left to another cell.',
+    breaks: 'A cell continues runs that it had left to a diverged cell.',
   },
   {
     name: 'stale-fence-accepted',
     rule: '§6 fence',
     breaks:
-      'A result counts under whatever fence it comes, also one that was never issued for that module or is not the last.',
+      'A result is accepted with any fence, even an outdated one or one never issued for the module.',
   },
   {
     name: 'effectful-late-result',
     rule: '§6 effectful',
     breaks:
-      'A late result of an effectful module is taken under an earlier fence, though another execution has begun since.',
+      'A late result of an effectful module is accepted with an earlier fence, although another execution has started since.',
   },
   {
     name: 'effectful-released-early',
@@ -139,7 +136,7 @@ export const cellMutants = [
   {
     name: 'result-recorded-twice',
     rule: '§6 once',
-    breaks: 'A second result of a module that is final is recorded over the first one.',
+    breaks: 'A second result for a finished module overwrites the first one.',
   },
   {
     name: 'failure-counted-twice',
@@ -149,17 +146,17 @@ export const cellMutants = [
   {
     name: 'dedupe-off',
     rule: '§6 request keys',
-    breaks: 'The table of request keys is not looked at: a retry makes a second run.',
+    breaks: 'Request keys are not checked, so a retried submit creates a second run.',
   },
   {
     name: 'dedupe-not-restored',
     rule: '§6 request keys',
-    breaks: 'A restored snapshot comes without the table of request keys.',
+    breaks: 'Restoring a snapshot loses the request keys.',
   },
   {
     name: 'claim-before-needs',
     rule: 'planner readiness',
-    breaks: 'A module is ready as soon as one of its needs is done.',
+    breaks: 'A module is ready as soon as one of its dependencies has finished.',
   },
   {
     name: 'copies-not-demanded',
@@ -170,50 +167,50 @@ export const cellMutants = [
     name: 'room-freed-twice',
     rule: '§6 copies',
     breaks:
-      'A claim that gave its room back while its files were copied gives it back once more when its result is recorded.',
+      'A claim that released its resources while its files were copied releases them again with its result.',
   },
   {
     name: 'invalidate-keeps-generation',
     rule: '§6 Invalidate',
-    breaks: 'A module whose files were lost runs again under the generation that it had.',
+    breaks: 'A module whose files were lost runs again without a new generation.',
   },
   {
     name: 'retry-anywhere',
     rule: 'planner placement',
-    breaks: 'A retry goes to the emptiest node, also when that is the one where the module failed.',
+    breaks: 'A retry goes to the emptiest node, even if the module failed there.',
   },
   {
     name: 'foresight-kept',
     rule: '§6 plan on append',
     breaks:
-      'The planner goes on counting with what it foresaw after the result was applied: a slot is free twice.',
+      'The planner still counts a predicted result after it was applied, so a slot is freed twice.',
   },
   {
     name: 'checkpoint-ignores-inputs',
     rule: '§6 Invalidate',
     breaks:
-      'A module goes on from its checkpoint though what it takes has been made again, and is something else.',
+      'A module resumes from its checkpoint although its inputs were rebuilt and have changed.',
   },
   {
     name: 'cache-ignores-inputs',
     rule: '§6 cache',
-    breaks: 'A result stands for the execution of the same module on other inputs.',
+    breaks: 'A cached result is reused for the same module with different inputs.',
   },
   {
     name: 'cached-files-unconfirmed',
     rule: '§6 cache',
     breaks:
-      'A run ends though nobody has said that the files of an earlier result are still there.',
+      'A run ends before any node has confirmed that the files of a reused result still exist.',
   },
   {
     name: 'condition-ignored',
     rule: '§6 conditions',
-    breaks: 'A module begins when what it needs has ended, also when its `if` is false.',
+    breaks: 'A module starts once its dependencies have ended, even if its `if` is false.',
   },
   {
     name: 'clean-up-cancelled',
     rule: '§6 conditions',
-    breaks: 'A cancel ends the modules that clean up, too.',
+    breaks: 'A cancel also stops the clean-up modules.',
   },
 ] as const;
 
@@ -222,15 +219,19 @@ export const policyMutants = [
   {
     name: 'limit-ignored',
     rule: '§6 limits',
-    breaks: 'A module is claimed though as many claims hold its key as may.',
+    breaks: 'A module is claimed although its limit is full.',
   },
   {
     name: 'limit-released-early',
     rule: '§6 limits',
     breaks:
-      'A key is free as soon as its holder is told to stop, or the connection of its node closes.',
+      'A permit is released as soon as its execution is asked to stop, or its node disconnects.',
   },
-  { name: 'run-pause-ignored', rule: '§6 pause', breaks: 'Modules of a paused run are claimed.' },
+  {
+    name: 'run-pause-ignored',
+    rule: '§6 pause',
+    breaks: 'Modules of a paused run are claimed.',
+  },
   {
     name: 'queue-pause-ignored',
     rule: '§6 pause',
@@ -249,40 +250,41 @@ export const policyMutants = [
   {
     name: 'group-ignored',
     rule: '§6 groups',
-    breaks: 'A run begins though another one of its group is under way.',
+    breaks: 'A run starts although another run of its group is in progress.',
   },
   {
     name: 'group-released-early',
     rule: '§6 groups',
     breaks:
-      'The next run of a group begins as soon as the executions of the one before were told to stop.',
+      'The next run of a group starts while executions of the previous run are still stopping.',
   },
   {
     name: 'fail-fast-ignored',
     rule: '§6 foreach',
-    breaks: 'When an item fails, the others of its list go on, though its module says fail-fast.',
+    breaks: 'When an item fails, the other items continue despite fail-fast.',
   },
   {
     name: 'hedge-unasked',
     rule: '§6 hedges',
     breaks:
-      'A second copy is claimed of modules that do not ask for it, effectful ones and those with limits among them.',
+      'Modules that do not allow hedging are hedged, including effectful ones and those with limits.',
   },
   {
     name: 'hedge-without-end',
     rule: '§6 hedges',
     breaks:
-      'The copy that is left is copied again, so that a module whose copies end badly one after the other never fails.',
+      'The surviving execution is hedged again, so a module whose executions keep failing never fails.',
   },
   {
     name: 'hedge-loser-goes-on',
     rule: '§6 hedges',
-    breaks: 'When one copy has won, the node of the other one is not told to stop it.',
+    breaks: 'When one execution of a hedged module wins, the other one is not stopped.',
   },
   {
     name: 'hedge-failure-counted',
     rule: '§6 hedges',
-    breaks: 'One copy that fails ends the attempt, though the other one lives.',
+    breaks:
+      'One failed execution of a hedged module ends the attempt, although the other is still running.',
   },
 ] as const;
 

@@ -130,7 +130,7 @@ function readValues(text: string): Outcome['values'] {
   if (text === '') return {};
   const values = new PlainReader([text], 'values').json();
   if (typeof values !== 'object' || values === null || Array.isArray(values))
-    throw damaged('values are no record');
+    throw damaged('the output values are not a JSON object');
   return values as Outcome['values'];
 }
 

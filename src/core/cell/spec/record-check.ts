@@ -35,10 +35,13 @@ export class TextCheck {
     if (value.length > lengthMax)
       throw new Problem(
         'REQUEST_TOO_LARGE',
-        `${what}${of} has ${value.length} characters, at most ${lengthMax} are allowed`,
+        `${what}${of} has ${value.length} characters; the limit is ${lengthMax}`,
       );
     if (!value.isWellFormed())
-      throw new Problem('PIPELINE_INVALID', `${what}${of} holds half of a surrogate pair`);
+      throw new Problem(
+        'PIPELINE_INVALID',
+        `${what}${of} is not valid Unicode: it contains an unpaired surrogate`,
+      );
     this.length += value.length;
     if (this.length > SPEC_TEXT_LENGTH_MAX)
       throw new Problem(
@@ -110,7 +113,7 @@ function compile(shape: AnyShape, path: string): RecordCheck<any> {
         if (!shape.words.includes(value))
           throw new Problem(
             'PIPELINE_INVALID',
-            `${path}${of} is none of ${shape.words.join(', ')}`,
+            `${path}${of} must be one of ${shape.words.join(', ')}`,
           );
       };
     case 'jsonList':
@@ -124,7 +127,7 @@ function compile(shape: AnyShape, path: string): RecordCheck<any> {
     case 'textMap':
       return textMapCheck(shape, path);
     case 'byHand':
-      throw new TypeError(`${path} has a form on the wire only`);
+      throw new TypeError(`${path} has only a wire encoding`);
     case 'values':
     case 'list': {
       const item = compile(shape.item, path);
@@ -155,7 +158,7 @@ function compile(shape: AnyShape, path: string): RecordCheck<any> {
       return (value, texts, of) => {
         const check = variants.get(value.type);
         if (check === undefined)
-          throw new Problem('PIPELINE_INVALID', `${path}${of} is of an unknown kind`);
+          throw new Problem('PIPELINE_INVALID', `${path}${of} has an unknown type`);
         check(value, texts, of);
       };
     }
@@ -171,7 +174,7 @@ function countCheck(count: number, countMax: number, path: string, of: string): 
   if (count > countMax)
     throw new Problem(
       'LIMIT_EXCEEDED',
-      `${path}${of} has ${count} entries, at most ${countMax} are allowed`,
+      `${path}${of} has ${count} entries; the limit is ${countMax}`,
     );
 }
 
@@ -182,7 +185,7 @@ function textCheck({ min, max, pattern }: TextShape, path: string): RecordCheck<
     if (pattern !== undefined && !pattern.test(value))
       throw new Problem(
         'PIPELINE_INVALID',
-        `${path}${of} is ${JSON.stringify(value)}, which does not fit ${pattern.source}`,
+        `${path}${of} is ${JSON.stringify(value)}, which does not match ${pattern.source}`,
       );
   };
 }
@@ -195,7 +198,7 @@ function numberCheck(shape: NumberShape, path: string): RecordCheck<number> {
     if (!(value >= min && value <= max))
       throw new Problem(
         'PIPELINE_INVALID',
-        `${path}${of} is ${value}, allowed are ${or === undefined ? '' : `${or} and `}${min} to ${max}`,
+        `${path}${of} is ${value}, but must be ${or === undefined ? '' : `${or} or `}between ${min} and ${max}`,
       );
     if (whole && !Number.isInteger(value))
       throw new Problem('PIPELINE_INVALID', `${path}${of} is not a whole number`);

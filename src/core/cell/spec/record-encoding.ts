@@ -46,13 +46,14 @@ const plain: Form<PlainReader> = {
       case 'textMap':
         return { write: recordText, read: readRecord };
       case 'byHand':
-        throw new TypeError(`${what} has a form on the wire only`);
+        throw new TypeError(`${what} has only a wire encoding`);
     }
   },
 };
 
 function oneOf(words: readonly string[], word: string, what: string): string {
-  if (!words.includes(word)) throw damaged(`${what}: ${JSON.stringify(word.slice(0, 100))}`);
+  if (!words.includes(word))
+    throw damaged(`${what}: unknown value ${JSON.stringify(word.slice(0, 100))}`);
   return word;
 }
 
@@ -72,14 +73,13 @@ export function readRecord(reader: PlainReader): Readonly<Record<string, unknown
   if (text === '') return {};
   const value = new PlainReader([text], 'record').json();
   if (typeof value !== 'object' || value === null || Array.isArray(value))
-    throw damaged('a record of the spec is none');
+    throw damaged('a map in the spec is not a JSON object');
   return value as Record<string, unknown>;
 }
 
 export function textsOf(list: readonly Plain[]): string[] {
   return list.map((item) => {
-    if (typeof item !== 'string')
-      throw damaged('a list of the spec holds something else than text');
+    if (typeof item !== 'string') throw damaged('a list of strings contains another type');
     return item;
   });
 }

@@ -96,7 +96,7 @@ class SpecCheck extends TextCheck {
       if (blob === undefined || blob.kind !== 'file' || blob.count !== 1 || blob.cid !== name)
         throw new Problem(
           'PIPELINE_INVALID',
-          `bundle ${name} is neither a text nor the blob of that name`,
+          `bundle ${name} must be inline text, or a blob whose CID is that name`,
         );
     }
   }
@@ -120,7 +120,7 @@ class SpecCheck extends TextCheck {
       this.#neededBy[need] = index + 1;
       if (slice.spent(1)) yield undefined;
     }
-    if (twice) throw new Problem('PIPELINE_INVALID', `module ${name} names a need twice`);
+    if (twice) throw new Problem('PIPELINE_INVALID', `module ${name} lists a dependency twice`);
   }
 }
 
@@ -132,16 +132,18 @@ function contradictionIn(module: ModuleSpec): string {
   const { action, policy, effectful, cache, checkpoint, files } = module;
   const { cacheable, hasFiles } = kindOf(action);
   if (cache === true && !cacheable)
-    return 'cannot be cached: nobody knows the code of a registered function';
+    return 'cannot be cached, because the code of a registered function is unknown';
   if (!hasFiles) {
-    if (checkpoint !== undefined) return 'has a checkpoint, which a registered function has not';
-    if (files !== undefined) return 'has files, which registered functions cannot have';
+    if (checkpoint !== undefined)
+      return 'has a checkpoint, which registered functions do not support';
+    if (files !== undefined)
+      return 'has input or output files, which registered functions do not support';
   }
-  if (cache === true && effectful) return 'is effectful: a result cannot stand for its execution';
+  if (cache === true && effectful) return 'is effectful, so it cannot be cached';
   if (checkpoint !== undefined && !isFolder(checkpoint.folder))
-    return `has a checkpoint in ${JSON.stringify(checkpoint.folder)}, which is no folder below the work folder`;
+    return `has a checkpoint in ${JSON.stringify(checkpoint.folder)}, which is not a subdirectory of the working directory`;
   if (checkpoint !== undefined && !Number.isInteger(checkpoint.everyMs))
-    return 'has a pause between checkpoints that is not whole milliseconds';
+    return 'has a checkpoint interval that is not a whole number of milliseconds';
   if (files !== undefined && hasNameTwice(files)) return 'names an input or an output twice';
   return policy === undefined ? '' : contradictionOf(policy, effectful);
 }
@@ -152,8 +154,8 @@ function contradictionOf({ limits, hedgeFactor }: ModulePolicy, effectful: boole
   if (limits.length > 1 && new Set(limits.map(({ key }) => key)).size !== limits.length)
     return 'names a limit twice';
   if (hedgeFactor === 0) return '';
-  if (effectful) return 'is effectful: it cannot be hedged';
-  return limits.length > 0 ? 'has a mutex or a limit: it cannot be hedged' : '';
+  if (effectful) return 'is effectful, so it cannot be hedged';
+  return limits.length > 0 ? 'has a mutex or a limit, so it cannot be hedged' : '';
 }
 
 function isFolder(folder: string): boolean {
@@ -180,7 +182,7 @@ function* checkAll(spec: RunSpec, slice: Slice): Generator<undefined, Children> 
   if (spec.modules.length > MODULES_PER_RUN_MAX)
     throw new Problem(
       'LIMIT_EXCEEDED',
-      `the run has ${spec.modules.length} modules, at most ${MODULES_PER_RUN_MAX} are allowed`,
+      `the run has ${spec.modules.length} modules; the limit is ${MODULES_PER_RUN_MAX}`,
     );
   const problem = jsonProblem(spec.params);
   if (problem !== undefined) throw new Problem('PARAM_INVALID', `params: ${problem}`);
@@ -191,7 +193,7 @@ function* checkAll(spec: RunSpec, slice: Slice): Generator<undefined, Children> 
   if (spec.concurrency?.cancelInProgress === true && spec.concurrency.queue === 'max')
     throw new Problem(
       'PIPELINE_INVALID',
-      'concurrency cancels what is under way, so nothing can wait in its queue',
+      'concurrency cannot combine cancel-in-progress with queue: max',
     );
   const names = new Set<string>();
   for (const [index, module] of spec.modules.entries()) {
@@ -214,7 +216,7 @@ function* checkAll(spec: RunSpec, slice: Slice): Generator<undefined, Children> 
   const children = yield* childrenInSlices(spec.modules, slice);
   const order = yield* orderInSlices(spec.modules, slice, children);
   if (order.length !== spec.modules.length)
-    throw new Problem('PIPELINE_INVALID', 'the needs form a cycle');
+    throw new Problem('PIPELINE_INVALID', 'the dependencies form a cycle');
   return children;
 }
 

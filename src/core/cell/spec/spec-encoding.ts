@@ -75,7 +75,7 @@ function readModule(reader: PlainReader, summary: boolean): ModuleSpec {
 
 function numbers(list: readonly Plain[]): number[] {
   return list.map((item) => {
-    if (typeof item !== 'number') throw damaged('needs are not numbers');
+    if (typeof item !== 'number') throw damaged('the dependencies of a module are not numbers');
     return item;
   });
 }

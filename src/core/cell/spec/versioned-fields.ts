@@ -27,14 +27,14 @@ const wordsOfExecution: readonly {
 }[] = [
   { name: '`grace`', said: ({ graceMs }) => graceMs },
   {
-    name: '`result` of a part with many modules',
+    name: '`result` of a reusable pipeline with many modules',
     said: ({ env, condition }) =>
       [condition?.text ?? '', ...Object.values(env)].some((text) => text.includes(`/*'].result`))
         ? true
         : undefined,
   },
   {
-    name: 'an input with files of several modules',
+    name: 'an input with files from several modules',
     said: ({ files }) => {
       const variables = (files?.inputs ?? []).map(({ variable }) => variable);
       return new Set(variables).size === variables.length ? undefined : true;
@@ -88,7 +88,7 @@ const words: readonly NewerWord[] = [
   },
   {
     since: 3,
-    name: 'a whole `matrix` that a module leaves',
+    name: 'a whole `matrix` taken from the output of a module',
     said: ofModules(({ foreach }) =>
       foreach?.source.type === 'value' ? foreach.source.matrix : undefined,
     ),
@@ -130,7 +130,7 @@ export function unknownAt(level: number, spec: RunSpec): string | undefined {
 export function needsNewer(word: string): SkeinError {
   return new SkeinError(
     'VERSION_MISMATCH',
-    `${word} needs a newer version on every node: update all of them`,
+    `${word} needs a newer version on every node; upgrade Skein on all nodes`,
   );
 }
 

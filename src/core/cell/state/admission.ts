@@ -21,15 +21,17 @@ export function queueIsPaused(state: CellState): boolean {
  */
 export function runProblem(state: CellState, run: RunRecord, pending = 0): string {
   if (run.paused !== null && !mutant(state.hooks, 'run-pause-ignored')) return 'the run is paused';
-  if (aheadOf(state, run) !== undefined) return 'the run waits for another one of its group';
+  if (aheadOf(state, run) !== undefined)
+    return 'the run is waiting for another run of its concurrency group';
   const { parallelMax } = runPolicy(run.spec);
   if (
     parallelMax > 0 &&
     liveClaims(run) + pending >= parallelMax &&
     !mutant(state.hooks, 'parallel-ignored')
   )
-    return `the run executes ${parallelMax} modules already`;
-  if (waitsWithGroup(state, run)) return 'another cell may have a run of its group';
+    return `the run is already running ${parallelMax} modules`;
+  if (waitsWithGroup(state, run))
+    return 'a diverged cell may be running another run of its concurrency group';
   return yieldProblem(state, run);
 }
 
@@ -39,5 +41,5 @@ export function admissionProblem(state: CellState, module: ModuleRecord): string
   const problem = runProblem(state, module.run);
   if (problem !== '') return problem;
   const full = fullLimit(state, module);
-  return full === undefined ? '' : `limit ${full.key} has no room`;
+  return full === undefined ? '' : `limit ${full.key} is full`;
 }

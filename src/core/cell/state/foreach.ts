@@ -327,7 +327,7 @@ export function itemSource(item: ModuleRecord): ItemSource {
   const { source } = foreachOf(item);
   if (!isFiles(source)) return valueItem(run, source, item.item);
   const found = fileAt(run, source, item.item);
-  assert(found !== undefined, 'the files of a list were counted');
+  assert(found !== undefined, 'an item must have a file in its list');
   return { type: 'file', files: found.files, position: found.position };
 }
 
@@ -385,7 +385,7 @@ export function listedFile(
 
 function foreachOf(item: ModuleRecord): ForeachSpec {
   const { foreach } = specOf(item);
-  assert(item.item >= 0 && foreach !== undefined, 'only items of a foreach have a list');
+  assert(item.item >= 0 && foreach !== undefined, 'the module must be an item of a foreach');
   return foreach;
 }
 
@@ -502,7 +502,7 @@ export function parallelLimits({ run, template, item }: ModuleRecord): readonly 
 /** Returns the expansion that an item belongs to. */
 export function expansionOf(item: ModuleRecord): Expansion {
   const expansion = item.run.expansions.get(item.template);
-  assert(item.item >= 0 && expansion !== undefined, 'an item belongs to an expansion');
+  assert(item.item >= 0 && expansion !== undefined, 'an item must belong to an expansion');
   return expansion;
 }
 
@@ -532,5 +532,5 @@ export function itemsText({ run, index }: ModuleRecord): string {
   if (expansion === undefined) return '';
   const items = itemsOf(run, expansion);
   const failed = expansion.failed === 0 ? '' : `, ${expansion.failed} failed`;
-  return `${items.filter(({ phase }) => isFinal(phase)).length} of ${expansion.count} items have ended${failed}`;
+  return `${items.filter(({ phase }) => isFinal(phase)).length} of ${expansion.count} items have finished${failed}`;
 }

@@ -167,17 +167,17 @@ export function rivalPlain(rival: Rival): Plain {
 
 export function readKin(state: CellState, plain: readonly Plain[]): void {
   const { kin } = state;
-  const reader = new PlainReader(plain, 'kin');
+  const reader = new PlainReader(plain, 'lineage');
   kin.generation = reader.count();
   kin.fenceShift = reader.count();
   for (const item of readers(reader.list(), 'former cell'))
     kin.former.push({ id: item.text() as CellId, last: item.count(), agreed: item.count() });
-  for (const item of readers(reader.list(), 'home of a run')) {
+  for (const item of readers(reader.list(), 'origin of a run')) {
     const own = item.count();
     const home = { cell: item.text() as CellId, number: item.count() };
     setHomes(state, own, [...(kin.homes.get(own) ?? []), home]);
   }
-  for (const item of readers(reader.list(), 'rival')) {
+  for (const item of readers(reader.list(), 'diverged cell')) {
     const rival = readRival(item);
     kin.rivals.set(rival.cell, rival);
   }
@@ -185,7 +185,7 @@ export function readKin(state: CellState, plain: readonly Plain[]): void {
   kin.eventShift = reader.count();
   reader.end();
   if (kin.former.some(({ last }, at) => last <= (kin.former[at - 1]?.last ?? 0)))
-    throw damaged('former cells in no order');
+    throw damaged('the predecessor cells are out of order');
 }
 
 export function readRival(reader: PlainReader): Rival {
@@ -195,7 +195,7 @@ export function readRival(reader: PlainReader): Rival {
     since: reader.count(),
     absent: reader.list() as readonly NodeId[],
     vouched: new Map(
-      readers(reader.list(), 'word').map((item) => [item.text() as NodeId, item.text()]),
+      readers(reader.list(), 'confirmation').map((item) => [item.text() as NodeId, item.text()]),
     ),
     exclusive: reader.flag(),
     yields: reader.flag(),

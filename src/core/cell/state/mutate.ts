@@ -115,7 +115,7 @@ export function freeClaim(
 ): void {
   assert(
     session.claims.get(fence) === module && !state.awaitingCopies.has(fence),
-    'a live claim gives back what it holds, once',
+    'only a live claim can release its resources, and only once',
   );
   reserve(state, module, session, -1);
   leaveSeats(state, module, session.id, fence, true);
@@ -131,8 +131,8 @@ function letGo(
   over: boolean,
 ): void {
   const session = state.sessions.get(id);
-  assert(session !== undefined, 'a live claim has a session');
-  assert(session.claims.delete(fence), 'a session knows its claims');
+  assert(session !== undefined, 'a live claim must have a session');
+  assert(session.claims.delete(fence), 'a live claim must be listed in its session');
   if (state.awaitingCopies.delete(fence)) {
     editRun(state, module.run).awaitingCopies--;
     if (!mutant(state.hooks, 'room-freed-twice')) return;
@@ -161,8 +161,8 @@ export function setClaim(
   fence: Fence,
   note: string,
 ): void {
-  assert(module.session === 0 && module.hedge === null, 'a module has one first claim');
-  assert(fence >= module.fence, 'fences rise');
+  assert(module.session === 0 && module.hedge === null, 'the module must not be claimed already');
+  assert(fence >= module.fence, 'fences must not decrease');
   setPhase(state, module, 'claimed', note);
   const writable = editModule(state, module);
   if (fence !== module.fence) {
@@ -184,11 +184,11 @@ export function setHedge(
 ): void {
   assert(
     module.session !== 0 && module.hedge === null,
-    'a module that is hedged is executed once so far',
+    'only a module with exactly one execution can be hedged',
   );
   assert(
     hedge.fence > module.fence && hedge.nodeId !== module.nodeId,
-    'a hedge has a fence and a node of its own',
+    'a hedge must have a higher fence and a different node',
   );
   const writable = editModule(state, module);
   writable.hedge = hedge;
@@ -206,7 +206,10 @@ export function moveClaim(
 ): void {
   const { hedge } = module;
   const first = fence === module.fence;
-  assert(first ? module.session !== 0 : hedge?.fence === fence, 'only a live claim moves');
+  assert(
+    first ? module.session !== 0 : hedge?.fence === fence,
+    'only a live claim can move to another session',
+  );
   const isFree = state.awaitingCopies.has(fence);
   letGo(state, module, first ? module.session : hedge!.session, fence, true);
   const writable = editModule(state, module);

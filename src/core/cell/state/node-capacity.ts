@@ -21,7 +21,7 @@ export function nodeProblem(
   session: SessionRecord,
 ): string {
   if (state.drained.has(session.nodeId)) return 'the node is draining';
-  if (!sessionFits(session, requirement)) return 'the node does not fit';
+  if (!sessionFits(session, requirement)) return 'the node does not meet the requirements';
   if (session.milliCpuUsed + requirement.milliCpu > totalMilliCpu(session.capabilities))
     return 'no free cpu slot';
   if (

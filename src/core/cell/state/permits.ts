@@ -63,13 +63,13 @@ export function fullLimit(state: CellState, module: ModuleRecord): Limit | undef
 export function addSeat(state: CellState, key: string, seat: Seat): void {
   let seats = state.seats.get(key);
   if (seats === undefined) state.seats.set(key, (seats = new Map()));
-  assert(!seats.has(seat.fence), 'a claim holds a key once');
+  assert(!seats.has(seat.fence), 'a claim must not hold two permits for one key');
   seats.set(seat.fence, seat);
 }
 
 function removeSeat(state: CellState, key: string, fence: Fence): void {
   const seats = state.seats.get(key);
-  assert(seats?.delete(fence) === true, 'who leaves a seat had it');
+  assert(seats?.delete(fence) === true, 'a released permit must have been held');
   if (seats.size === 0) state.seats.delete(key);
 }
 

@@ -25,7 +25,7 @@ export function yieldProblem(state: CellState, run: RunRecord): string {
   if (!run.shared) return '';
   for (const { yields, cell, after } of state.kin.rivals.values())
     if (yields && run.number > after && !mutant(state.hooks, 'yield-ignored'))
-      return `cell ${cell.slice(0, 8)} has it`;
+      return `the run is left to cell ${cell.slice(0, 8)}`;
   return '';
 }
 

@@ -36,7 +36,10 @@ import type { Command, Reply } from '../spec/types.ts';
  */
 export function answerForKey(state: CellState, key: string): Reply | undefined {
   if (key === '' || key.length > REQUEST_KEY_LENGTH_MAX || !key.isWellFormed()) {
-    return refuse('REQUEST_INVALID', `a request key has 1 to ${REQUEST_KEY_LENGTH_MAX} characters`);
+    return refuse(
+      'REQUEST_INVALID',
+      `a request key must have 1 to ${REQUEST_KEY_LENGTH_MAX} characters`,
+    );
   }
   const entry = state.requests.get(key);
   if (entry !== undefined && !mutant(state.hooks, 'dedupe-off'))
@@ -45,7 +48,7 @@ export function answerForKey(state: CellState, key: string): Reply | undefined {
   if (madeAt !== undefined && madeAt < state.requestHorizon) {
     return refuse(
       'KEY_EXPIRED',
-      'this request key is older than the table of request keys goes back',
+      'this request key is too old: the cluster no longer remembers whether it was used',
     );
   }
   return undefined;
@@ -202,7 +205,10 @@ export function addPart(
   const known = Number.isInteger(parts) && Number.isInteger(part);
   if (!known || parts < 1 || part < 0 || part >= parts || bytes.length === 0) {
     return {
-      reply: refuse('REQUEST_INVALID', `part ${part} of ${parts} with ${bytes.length} bytes`),
+      reply: refuse(
+        'REQUEST_INVALID',
+        `part ${part} of ${parts} with ${bytes.length} bytes is invalid`,
+      ),
     };
   }
   const mayBeLarge = of === 'merge chunk' && state.level >= LARGE_MERGE_LEVEL;
@@ -211,7 +217,7 @@ export function addPart(
     return {
       reply: refuse(
         'REQUEST_TOO_LARGE',
-        `a ${mayBeLarge ? of : 'submit'} has at most ${partsMax} parts of ${PART_BYTES_MAX} bytes`,
+        `a ${mayBeLarge ? of : 'submit'} can have at most ${partsMax} parts of ${PART_BYTES_MAX} bytes`,
       ),
     };
   }
@@ -222,7 +228,12 @@ export function addPart(
       for (const [other, unfinished] of state.unfinished)
         if (isLarge(unfinished)) dropUnfinished(state, other);
     if (state.unfinished.size >= UNFINISHED_SUBMITS_MAX)
-      return { reply: refuse('LIMIT_EXCEEDED', `${UNFINISHED_SUBMITS_MAX} submits are under way`) };
+      return {
+        reply: refuse(
+          'LIMIT_EXCEEDED',
+          `${UNFINISHED_SUBMITS_MAX} large submits are already in progress; try again later`,
+        ),
+      };
     state.unfinished.set(key, {
       parts,
       received: Array.from({ length: parts }, () => undefined),
@@ -250,7 +261,7 @@ function keepPart(state: CellState, command: SubmitPart): 'whole' | { readonly r
     : ['submit', SUBMIT_BYTES_MAX];
   if (unfinished.bytes + growth > bytesMax) {
     dropUnfinished(state, key);
-    return { reply: refuse('REQUEST_TOO_LARGE', `a ${what} has at most ${bytesMax} bytes`) };
+    return { reply: refuse('REQUEST_TOO_LARGE', `a ${what} can have at most ${bytesMax} bytes`) };
   }
   const largeBytes = [...state.unfinished.values()].find(isLarge)?.bytes ?? 0;
   if (!isLarge(command) && state.unfinishedBytes - largeBytes + growth > UNFINISHED_BYTES_MAX) {
@@ -258,7 +269,7 @@ function keepPart(state: CellState, command: SubmitPart): 'whole' | { readonly r
     return {
       reply: refuse(
         'LIMIT_EXCEEDED',
-        `submits under way hold more than ${UNFINISHED_BYTES_MAX} bytes`,
+        `the submits in progress would exceed ${UNFINISHED_BYTES_MAX} bytes; try again later`,
       ),
     };
   }

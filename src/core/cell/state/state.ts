@@ -630,7 +630,7 @@ export function timeAfter({ now }: CellState, stamp: number): number {
 
 /** Returns an empty cell, as it is before the `genesis` command. */
 export function createCell(hooks: CellHooks): CellState {
-  assert(typeof hooks.decodeSubmit === 'function', 'a cell needs its decoder');
+  assert(typeof hooks.decodeSubmit === 'function', 'a cell needs a decodeSubmit hook');
   return {
     hooks,
     cellId: '',

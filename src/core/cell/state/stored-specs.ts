@@ -33,7 +33,7 @@ function oldestOf({ sources }: CellState): RunRecord {
     const by = oldest === undefined ? -1 : run.finishedAt - oldest.finishedAt;
     if (by < 0 || (by === 0 && run.number < oldest!.number)) oldest = run;
   }
-  assert(oldest !== undefined, 'what takes room is there');
+  assert(oldest !== undefined, 'stored specs must exist while their size is over the limit');
   return oldest;
 }
 

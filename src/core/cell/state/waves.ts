@@ -25,7 +25,7 @@ function* wavesInSlices(
   children?: Children,
 ): Generator<undefined, Int32Array> {
   const order = yield* orderInSlices(modules, slice, children);
-  assert(order.length === modules.length, 'a checked pipeline has no cycle');
+  assert(order.length === modules.length, 'a validated pipeline must not have a cycle');
   const waves = new Int32Array(modules.length);
   for (const module of order) {
     const { needs } = modules[module]!;
