@@ -1,4 +1,4 @@
-/** Cells that were one, or become one, for tests of `kin.ts` and its kind. */
+/** Cells that were one, or become one, for tests of lineage and merges. */
 import assert from 'node:assert/strict';
 import {
   householdPlain,

@@ -107,9 +107,8 @@ function senderPlain({ position, now, partedAt, level }: Sender): Plain {
   return [position, now, partedAt, level];
 }
 
-export function householdPlain(sender: Sender, household: Household): Plain {
-  const { absent, exclusive, requests, requestHorizon, nodeNames, drained, queuePaused } =
-    household;
+export function householdPlain(sender: Sender, header: Household): Plain {
+  const { absent, exclusive, requests, requestHorizon, nodeNames, drained, queuePaused } = header;
   return [
     'cell',
     senderPlain(sender),
@@ -120,7 +119,7 @@ export function householdPlain(sender: Sender, household: Household): Plain {
     nodeNames.map(([node, name]) => [node, name]),
     drained,
     queuePaused === null ? null : [queuePaused.reason, queuePaused.at],
-    household.rivals.map(rivalPlain),
+    header.rivals.map(rivalPlain),
   ];
 }
 
@@ -174,10 +173,10 @@ function unpack(state: CellState, cell: CellId, reader: PlainReader, events: Cel
   const what = reader.text();
   const sender = readSender(new PlainReader(reader.list(), 'sender'));
   if (what === 'cell') {
-    const household = readHousehold(reader);
-    takeHousehold(state, cell, household, events);
+    const header = readHousehold(reader);
+    takeHousehold(state, cell, header, events);
     if (Math.min(sender.level, state.level) < TABLES_LEVEL)
-      takeLegacyFlags(state, sender, household, events);
+      takeLegacyFlags(state, sender, header, events);
     passEvents(state, sender.position);
   } else if (what === 'tables' && state.level >= TABLES_LEVEL) {
     const [tables, writes] = [readTables(reader.list()), readWrites(reader.list())];

@@ -357,16 +357,16 @@ export function readForeignRun(
   plain: readonly Plain[],
   place: Place,
 ): RunRecord {
-  const abroad = createCell(hooks);
-  abroad.level = level;
-  abroad.cellId = place.home.cell;
-  abroad.appliedIndex = INDEX_MAX;
-  const run = readRun(abroad, new PlainReader(plain, 'run'), place);
+  const source = createCell(hooks);
+  source.level = level;
+  source.cellId = place.home.cell;
+  source.appliedIndex = INDEX_MAX;
+  const run = readRun(source, new PlainReader(plain, 'run'), place);
   if (run.waves !== null) deriveWaves(run, run.waves);
   for (const module of run.modules) {
     (module as Writable<ModuleRecord>).waitingOn = countUnmet(module);
     if (module.reusedFrom !== 0) (module as Writable<ModuleRecord>).reusedFrom = place.number;
-    giveUpLost(abroad, module);
+    giveUpLost(source, module);
   }
   for (const module of run.modules)
     if (module.phase === 'ready' || module.phase === 'waiting') setPhase(module, restPhase(module));

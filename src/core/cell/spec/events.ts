@@ -130,8 +130,8 @@ export type CellEvent =
   /** A checkpoint of a module was recorded. */
   | { readonly type: 'checkpointed'; readonly run: RunNumber; readonly module: number }
   /**
-   * A claim has released its resources, because its execution has finished and only the replication
-   * of its files is pending.
+   * A claim has released its resources, because its execution has finished and is only waiting
+   * for its files to be replicated.
    */
   | {
       readonly type: 'awaitingCopies';

@@ -20,14 +20,14 @@ import type { CellEvent, Limit, RunningClaim } from '../spec/types.ts';
  * The pseudo-limit on effectful modules that a diverged cell may be running. It admits either none
  * of them or all.
  */
-const abroad: Limit = { key: ABROAD_KEY, max: Number.MAX_SAFE_INTEGER };
+const remoteLimit: Limit = { key: ABROAD_KEY, max: Number.MAX_SAFE_INTEGER };
 
 /** Returns all limits that apply to a module, including the `max-parallel` of its `foreach`. */
 export function limitsOf(module: ModuleRecord): readonly Limit[] {
   const named = modulePolicy(specOf(module)).limits;
   const own = parallelLimits(module);
   const limits = own.length === 0 ? named : named.length === 0 ? own : [...named, ...own];
-  return module.run.shared && specOf(module).effectful ? [...limits, abroad] : limits;
+  return module.run.shared && specOf(module).effectful ? [...limits, remoteLimit] : limits;
 }
 
 /**

@@ -148,8 +148,8 @@ export interface ModuleRecord {
    */
   readonly index: number;
   /**
-   * The position of this module's spec. It equals `index`, except for an item, which uses the spec
-   * of its `foreach` module.
+   * The position of this module's spec. For an item it is the position of its `foreach` module;
+   * otherwise it equals `index`.
    */
   readonly template: number;
   /** The position of an item in its list, or -1 if the module is not an item. */
