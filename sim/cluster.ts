@@ -1,6 +1,6 @@
 /**
- * The simulated world: nodes running the production runtime on simulated ports, watched by the checkers. Boots, kills,
- * pauses; decides nothing about when.
+ * The simulated cluster: nodes that run the production runtime on simulated ports, observed by the
+ * checkers. It can boot, kill and pause nodes; callers decide when.
  */
 import { evaluateCondition } from '../src/pipeline/expressions/condition.ts';
 import { COMPUTING_FUNCTION } from './workload/bundles.ts';
@@ -48,30 +48,36 @@ export interface ClusterInit {
   readonly nodes: number;
   readonly network: NetworkOptions;
   readonly timing: Timing;
-  /** Mean time of one sync, ms. */
+  /** Mean duration of one disk sync in ms. */
   readonly diskMeanMs: number;
-  /** Cpu slots of each node. */
+  /** Number of CPU slots on each node. */
   readonly slots: number;
   /** @default 'never' */
   readonly takeover?: Takeover;
-  /** What the nodes are called. @default n1, n2, … */
+  /**
+   * Node names.
+   * @default n1, n2, …
+   */
   readonly names?: readonly string[];
   readonly storage?: StorageTuning;
-  /** @default that of production */
+  /** @default the production retention */
   readonly blobRetentionMs?: number;
   readonly mutants?: ReadonlySet<string>;
-  /** Who waits for commands of a member; only looked at without mutants. */
+  /** Creates each member's queue of pending proposals. Ignored if `mutants` is set. */
   readonly proposals?: (cell: CellId) => Proposals;
-  /** Each line of the timeline as it happens. */
+  /** Called with each trace line as it is written. */
   readonly print?: (line: string) => void;
 }
 
 export interface Violation {
   readonly invariant: Invariant;
   readonly message: string;
-  /** Virtual ms. */
+  /** Virtual time in ms. */
   readonly time: number;
-  /** Why nobody promised otherwise: it is counted and ends the run, but is no failure. */
+  /**
+   * Why the invariant is not guaranteed here. An excused violation ends the simulation and is
+   * counted, but is not a failure.
+   */
   readonly excuse?: string;
 }
 
@@ -90,23 +96,28 @@ export class Cluster {
   readonly trace: Trace;
   readonly nodes: readonly SimNode[];
   readonly init: ClusterInit;
-  /** The first one ends the run. */
+  /** The first violation, which ends the simulation. */
   violation: Violation | undefined;
-  /** From now on safety is not claimed, for this reason. */
+  /** If set, the reason why invariants are no longer guaranteed. */
   excuse: string | undefined;
-  /** Nodes whose disks know of a cell, unless they lost that in a way that nobody told of. */
+  /** Nodes that have belonged to a cell and whose disk has not been lost since. */
   readonly #hadCell = new Set<SimNode>();
-  /** A node ended its own process because of its disk: whoever plays the supervisor may start it again. */
+  /**
+   * Called when a node exits because of a disk error, so that the caller can restart it like a
+   * service manager.
+   */
   onFatal: ((node: SimNode) => void) | undefined;
   readonly unsynced = { kept: 0, torn: 0, lost: 0 };
   boots = 0;
-  /** Cells that were founded by nodes which knew of no other one, or had waited for it. */
+  /**
+   * Number of cells bootstrapped by nodes that knew no other cell or had waited long enough for it.
+   */
   newCells = 0;
-  /** On the bulk channel: pieces of snapshots and their answers. */
+  /** Number of snapshot chunks and replies sent on the bulk channel. */
   snapshotMessages = 0;
-  /** What clients ask and are told, when somebody wants to see it. */
+  /** Optional listener for client requests and replies. */
   onClient: ((event: HistoryEvent) => void) | undefined;
-  /** What nodes say of themselves, for faults that wait for a certain moment. */
+  /** Optional listener for node log events, used by faults that wait for a specific moment. */
   onNote: ((node: SimNode, note: Note) => void) | undefined;
   readonly #byId: ReadonlyMap<NodeId, SimNode>;
   readonly #beacons = new Map<string, Beacon>();
@@ -147,7 +158,8 @@ export class Cluster {
 
   report(invariant: Invariant, message: string): void {
     if (this.violation !== undefined) return;
-    // What a rollback took may have been committed: then neither safety is claimed nor that anybody can still be elected. A crash is never excused.
+    // A disk rollback may lose committed entries, which excuses both safety and liveness
+    // violations. A crash is never excused.
     const excuse = /^[SL]\d/.test(invariant) ? this.excuse : undefined;
     this.violation = {
       invariant,
@@ -159,12 +171,18 @@ export class Cluster {
     this.kernel.stop();
   }
 
-  /** Runs `ms` of virtual time. @returns false when a violation ended it. */
+  /**
+   * Advances virtual time by `ms`.
+   * @returns false if a violation stopped the simulation.
+   */
   run(ms: number): boolean {
     return this.violation === undefined && this.kernel.run(this.kernel.now + ms);
   }
 
-  /** Runs until `done` holds, looking every `stepMs`. @returns whether it did within `withinMs`. */
+  /**
+   * Runs until `done` returns true, polling every `stepMs`.
+   * @returns Whether that happened within `withinMs`.
+   */
   runUntil(done: () => boolean, withinMs: number, stepMs = 10): boolean {
     const deadline = this.kernel.now + withinMs;
     while (!done()) {
@@ -178,7 +196,7 @@ export class Cluster {
     this.trace.line(this.kernel.now, who, text);
   }
 
-  // ── Life and death of nodes ──────────────────────────────────────────────────────────────────────────────────
+  // ── Node lifecycle ──
 
   bootNode(node: SimNode): void {
     if (node.incarnation !== undefined) throw new Error(`${node.name} is already up`);
@@ -259,7 +277,10 @@ export class Cluster {
     if (mutants !== undefined) raiseLevelEarly(runtime, process, mutants);
   }
 
-  /** `process`: kill -9, what it wrote stays in the page cache. `power`: unsynced writes are lost or torn. */
+  /**
+   * Crashes a node. `process` is kill -9: written data stays in the page cache. With `power`,
+   * unsynced writes are lost or torn.
+   */
   crashNode(node: SimNode, kind: CrashKind): void {
     const { incarnation } = node;
     if (incarnation === undefined) return;
@@ -279,7 +300,10 @@ export class Cluster {
     node.disk = node.disk.reopen(this.#diskInit(node.index, node.boot + 1));
   }
 
-  /** As SIGTERM: it finishes what it executes, hands over, and ends its process. @param now without finishing. */
+  /**
+   * Stops a node like SIGTERM: it finishes its executions, transfers leadership and exits.
+   * @param now Whether to leave without finishing the executions.
+   */
   leaveNode(node: SimNode, now: boolean, left: () => void = () => undefined): void {
     const { incarnation } = node;
     if (incarnation === undefined) return;
@@ -304,7 +328,7 @@ export class Cluster {
     node.incarnation?.process.pause();
   }
 
-  /** Also wakes a machine that sleeps. */
+  /** Resumes a paused node or wakes a suspended one. */
   resumeNode(node: SimNode): void {
     if (node.state !== 'paused') return;
     this.#wake(node);
@@ -312,7 +336,9 @@ export class Cluster {
     node.incarnation?.process.resume();
   }
 
-  /** The machine sleeps: nothing on it runs, its monotonic clock stands still, it acknowledges no packet. */
+  /**
+   * Suspends the machine: nothing runs, its monotonic clock stops, and it acknowledges no packets.
+   */
   suspendNode(node: SimNode): void {
     if (node.state !== 'up') return;
     this.line(node.name, 'falls asleep');
@@ -331,13 +357,13 @@ export class Cluster {
     node.incarnation?.modules.resume();
   }
 
-  /** Somebody sets the wall clock of this machine. */
+  /** Moves the node's wall clock by `byMs`. */
   setWallClock(node: SimNode, byMs: number): void {
     this.line(node.name, `its wall clock jumps by ${(byMs / 1000).toFixed(3)} s`);
     node.clock.jump(byMs);
   }
 
-  /** Both clocks of this machine run at another rate from now on. */
+  /** Changes the rate of the node's wall clock and monotonic clock. */
   setClockRate(node: SimNode, rate: number): void {
     if (node.clock.rate === rate) return;
     this.line(node.name, `its clocks run at ${rate.toFixed(3)} of the true rate`);
@@ -345,7 +371,7 @@ export class Cluster {
     this.clocks.rateChanged(node.id, rate, this.kernel.now);
   }
 
-  /** From now on each turn of this node takes so long; 0 = none, as is usual. */
+  /** Makes each event-loop turn of this node take `turnCostMs`. The normal value is 0. */
   slowNode(node: SimNode, turnCostMs: number): void {
     if (node.turnCostMs === turnCostMs) return;
     this.line(
@@ -362,8 +388,9 @@ export class Cluster {
   }
 
   /**
-   * A fault took what this node had synced. @param keepsName it goes on under its old name, which nobody promises to be
-   * safe; otherwise this member is gone for good.
+   * Records that a fault destroyed this node's synced data.
+   * @param keepsName Whether the node continues under its old member ID, which is not guaranteed to
+   * be safe. Otherwise the member is permanently lost.
    */
   diskLost(node: SimNode, keepsName = false): void {
     const synced = node.synced('' as CellId);
@@ -373,7 +400,9 @@ export class Cluster {
     this.#hadCell.delete(node);
   }
 
-  /** Instead of its own, a machine that is down gets a copy of the disk of another one, or an empty one. */
+  /**
+   * Replaces the disk of a stopped node with a copy of another node's disk, or with an empty disk.
+   */
   replaceDisk(node: SimNode, source?: SimNode): void {
     this.line(
       node.name,
@@ -384,13 +413,13 @@ export class Cluster {
     this.checkers.keeping.diskReplaced(node, source);
   }
 
-  // ── Questions ────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Queries ──
 
   up(): SimNode[] {
     return this.nodes.filter((node) => node.state === 'up');
   }
 
-  /** The node that leads in the highest term, by its own word. */
+  /** Returns the running node that considers itself leader in the highest term. */
   leader(among: readonly SimNode[] = this.up()): SimNode | undefined {
     let best: SimNode | undefined;
     for (const node of among) {
@@ -405,7 +434,7 @@ export class Cluster {
     return this.init.mutants?.has('orphans-live') === true;
   }
 
-  // ── Inside ───────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Internals ──
 
   #makeNode(index: number): SimNode {
     const name = this.init.names?.[index] ?? `n${index + 1}`;
@@ -432,7 +461,7 @@ export class Cluster {
       if (node !== undefined && (operation.type === 'write' || operation.type === 'sync'))
         node.diskOperations[operation.type] += 1;
       const verdict = node?.diskFault?.(operation);
-      // A lack of room ends no node.
+      // A full disk must not make a node exit, so it does not count as a disk failure.
       if (verdict?.type === 'error' && !isDiskFull(verdict.error) && node !== undefined)
         node.diskFailed = true;
       return verdict;
@@ -456,7 +485,7 @@ export class Cluster {
     this.checkers.disks.covered(log.cell, log.member, log);
   }
 
-  /** All that get the same bytes may share what they say. */
+  /** Decodes a beacon. Results are cached because many nodes receive the same bytes. */
   #readBeacon(bytes: Uint8Array): Beacon {
     const text = latin1.decode(bytes);
     let beacon = this.#beacons.get(text);
@@ -475,7 +504,10 @@ export class Cluster {
     if (note.level !== 'debug') this.line(node.name, `${note.event}: ${note.message}`);
   }
 
-  /** Only who knows of no cell founds one, or who has waited for the one it knows. */
+  /**
+   * L5: a node bootstraps a cell only if it knows no cell or has waited long enough for the one it
+   * knows.
+   */
   #founded(node: SimNode): void {
     const waitedMs = this.kernel.now - node.bootedAt;
     if (!this.#hadCell.has(node)) this.newCells += 1;
@@ -488,7 +520,10 @@ export class Cluster {
       );
   }
 
-  /** The node ends its own process. A disk that failed may do that; anything else is a bug. */
+  /**
+   * Handles a node that exits by itself. Only a disk failure justifies that; anything else is a
+   * bug.
+   */
   #fatal(node: SimNode, process: Process, error: Error): void {
     this.line(node.name, `fatal: ${error.message}`);
     if (!isSkeinError(error, 'DISK_FAILED') || !node.diskFailed)

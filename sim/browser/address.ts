@@ -1,22 +1,23 @@
 /**
- * A story as the end of an address, for a link that shows the same again:
- * `seed=7&machines=anser:4,branta:2&do=500ms+submit+film;4800ms+kill+1`. What is done are the lines of a script
- * (own-pipeline/script.ts), with `+` for spaces, `/` between groups and `~` for an arrow.
+ * Encodes a story as a URL fragment, so that a link replays the same simulation:
+ * `seed=7&machines=anser:4,branta:2&do=500ms+submit+film;4800ms+kill+1`. The `do` part holds fault
+ * script lines (own-pipeline/script.ts), with `+` for spaces, `/` between groups and `~` for an
+ * arrow.
  */
 import { parseScriptLine, type ScriptAction, type Target } from '../own-pipeline/script.ts';
 import type { Action, Deed, Machine, Story } from './story.ts';
 
-/** Of an address, so that mail and chat programs leave it whole. */
+/** Maximum length of the URL fragment, so that mail and chat programs do not truncate the link. */
 export const ADDRESS_LENGTH_MAX = 8000;
-/** All of them run in one thread. */
+/** Maximum number of simulated nodes. They all run in one thread. */
 export const MACHINES_MAX = 25;
 const SLOTS_MAX = 1024;
 const SEED_LENGTH_MAX = 64;
 const NAME_LENGTH_MAX = 64;
-/** Virtual ms that a story may last: to see its end, all of it has to be played. */
+/** Maximum duration of a story in virtual ms. Showing its end requires replaying all of it. */
 export const STORY_MS_MAX = 3_600_000;
 
-/** @returns undefined when so much was done, or so late, that no address can hold it. */
+/** Returns the URL fragment, or undefined if the story has too many actions or lasts too long. */
 export function encodeStory({
   seed,
   machines,
@@ -35,12 +36,15 @@ export function encodeStory({
   return isLate || address.length > ADDRESS_LENGTH_MAX ? undefined : address;
 }
 
-/** What no address can say cannot be done. @throws Error in words: it names nobody, or a machine that there is not. */
+/**
+ * Rejects actions that cannot be encoded in a link.
+ * @throws Error if the action names no node or an unknown node.
+ */
 export function checkAction(action: Action, machines: number): void {
   deedOf(deedText({ atMs: 0, action }), machines);
 }
 
-/** @throws Error in words: what does not fit, and what would. */
+/** @throws Error that describes the invalid part of the fragment and the expected form. */
 export function decodeStory(address: string): Story {
   if (address.length > ADDRESS_LENGTH_MAX)
     throw new Error(`the address has more than ${ADDRESS_LENGTH_MAX} characters`);
@@ -85,7 +89,7 @@ function positionsIn(text: string, what: string): number[] {
   });
 }
 
-/** @throws Error in words. */
+/** @throws Error if the story's nodes, or its `first` and `away` lists, are invalid. */
 export function checkMachines({ machines, first = [], away = [] }: Story): void {
   if (machines.length < 1 || machines.length > MACHINES_MAX)
     throw new Error(`machines: expected 1 to ${MACHINES_MAX}, found ${machines.length}`);

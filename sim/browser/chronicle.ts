@@ -1,6 +1,6 @@
 /**
- * Tells what happens to a simulated cluster to somebody who has never heard of a lease: few lines, each worth reading. The
- * timeline (sim/timeline) has every step in the words of the protocol.
+ * Describes a simulated cluster in a few sentences for readers who do not know the protocol. The
+ * timeline (sim/timeline) is the detailed counterpart and uses protocol terms.
  */
 import { moduleName } from '../../src/core/cell/state/accessors.ts';
 import type { RunRecord } from '../../src/core/cell/state/state.ts';
@@ -14,9 +14,9 @@ import type { Action } from './story.ts';
 import type { HappeningKind } from './view.ts';
 import { shownReason } from '../../src/core/cell/spec/sentences.ts';
 
-/** Of more there is the number. */
+/** Longer lists of names are shortened to "a, b and N more". */
 const NAMES_MAX = 3;
-/** Less than this without a leader is not worth a word. */
+/** Leaderless periods shorter than this are not mentioned. */
 const GAP_MS_MIN = 100;
 
 type Tell = (kind: HappeningKind, text: string) => void;
@@ -24,11 +24,11 @@ type Tell = (kind: HappeningKind, text: string) => void;
 export class Chronicle {
   readonly #cluster: Cluster;
   readonly #tell: Tell;
-  /** Those that lead by their own word, with their terms. */
+  /** Term of each node that considers itself leader, by node name. */
   readonly #leading = new Map<string, number>();
-  /** Since when nobody even believes to lead, virtual ms. */
+  /** Virtual time in ms since which no node considers itself leader. */
   #leaderlessSince: number | undefined;
-  /** Run and module → the machine that had it last. */
+  /** Name of the node that last claimed each module, by run and module. */
   readonly #holders = new Map<string, string>();
   #voters: string;
 
@@ -49,9 +49,9 @@ export class Chronicle {
     });
   }
 
-  // ── What is done to it ───────────────────────────────────────────────────────────────────────────────────────
+  // ── User actions ──
 
-  /** Tells what a deed changed: whoever was meant, and may have been down already. */
+  /** Performs an action and reports its actual effect, since some targets may already be down. */
   did(action: Action, perform: () => void): void {
     const { nodes } = this.#cluster;
     const states = nodes.map(({ state }) => state);
@@ -101,7 +101,7 @@ export class Chronicle {
       );
   }
 
-  // ── Who leads ────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Leadership ──
 
   #stepped({ name, replica }: NodeView): void {
     if (replica === undefined) return;
@@ -126,7 +126,9 @@ export class Chronicle {
     }
   }
 
-  /** Whoever is paused may believe for a while that it still leads; nobody else does. */
+  /**
+   * Stops counting a node as leader, even if it is only paused and still considers itself leader.
+   */
   #lost(name: string): void {
     if (this.#leading.delete(name) && this.#leading.size === 0)
       this.#leaderlessSince = this.#cluster.kernel.now;
@@ -137,7 +139,7 @@ export class Chronicle {
     return this.#listed(this.#cluster.nodes.filter(({ id }) => ids.has(id)));
   }
 
-  // ── Work ─────────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Runs ──
 
   #applied({ node, entry, command, reply, events, first }: Applied): void {
     if (!first) return;
@@ -147,7 +149,7 @@ export class Chronicle {
       this.#voters = voters;
     }
     const runOf = (run: RunNumber): RunRecord | undefined => node.replica?.state.runs.get(run);
-    /** Machine → how many steps it lost. */
+    /** Number of claims that each node lost, by node name. */
     const freed = new Map<string, number>();
     for (const event of events) {
       if (event.type === 'runSubmitted') this.#begins(runOf(event.run));
@@ -157,7 +159,7 @@ export class Chronicle {
       const key = `${event.run} ${event.module}`;
       if (event.phase === 'claimed' && module !== undefined)
         this.#holders.set(key, this.#nameOf(module.nodeId));
-      // Whoever gave a result has the module no more, but is well.
+      // A node that reported a result also loses its claim, but it is healthy.
       const holder = this.#holders.get(key);
       if (event.phase === 'ready' && command?.type !== 'results' && holder !== undefined)
         freed.set(holder, (freed.get(holder) ?? 0) + 1);
@@ -235,7 +237,7 @@ function machinesText(
   }
 }
 
-/** `anser`, `anser and branta`, `anser, branta and 3 more`. */
+/** Formats names as `anser`, `anser and branta` or `anser, branta and 3 more`. */
 function listed(names: readonly string[]): string {
   const shown =
     names.length > NAMES_MAX

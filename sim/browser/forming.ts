@@ -1,16 +1,16 @@
-/** How the machines of a story become a cluster, before its time begins. */
+/** Boots the nodes of a story and forms the cluster before the story's clock starts. */
 import { timingProfiles } from '../../src/options/timing.ts';
 import type { Cluster } from '../cluster.ts';
 import { FORMATION_MS, isFormed } from '../runner/formation.ts';
 import type { SimNode } from '../sim-node.ts';
 import type { Story } from './story.ts';
 
-/** Whoever has heard of no other node for so long founds a cluster, and leads it. */
+/** A node that finds no peer for this long bootstraps a cluster and becomes its leader. */
 const ALONE_MS = timingProfiles.default.seekMs + 500;
-/** For nodes to settle before anything is done to them. */
+/** Time for the nodes to settle before the first action. */
 const SETTLE_MS = 1000;
 
-/** @throws Error when the nodes do not find each other. */
+/** @throws Error if the nodes do not form a cluster in time. */
 export function form(cluster: Cluster, { first = [], away = [] }: Story): void {
   const present = cluster.nodes.filter(({ index }) => !away.includes(index));
   const voters = first.map((at) => cluster.nodes[at]!);

@@ -1,26 +1,36 @@
-/** What the page says to the worker that simulates, and back: one reply to each request, in their order. */
+/** Messages between the web UI and the simulation worker. Each request gets one reply, in order. */
 import type { Action, Story } from './story.ts';
 import type { SessionView } from './view.ts';
 import type { Works } from './works.ts';
 
 export type Request =
-  /** Begins anew. A story as text is the end of an address. */
+  /** Starts a new session. A story given as a string is a URL fragment. */
   | {
       readonly type: 'open';
       readonly story: Story | string;
-      /** What may be submitted besides the examples, by name. */
+      /** Pipelines that can be submitted in addition to the examples, by name. */
       readonly works?: Works;
-      /** Where to begin looking, virtual ms. @default 0 */
+      /**
+       * Virtual time in ms to advance to before the first view.
+       * @default 0
+       */
       readonly atMs?: number;
     }
   | {
       readonly type: 'advance';
       readonly virtualMs: number;
-      /** Real ms, for a picture that must not come late: time is then shorter than asked for. @default as long as it takes */
+      /**
+       * Real-time budget in ms, so that a frame is not late. When it runs out, the simulation
+       * advances less than requested.
+       * @default unlimited
+       */
       readonly withinMs?: number;
     }
   | { readonly type: 'act'; readonly action: Action }
-  /** Back or forth to this moment. What was done after it lies ahead, and happens again unless something else is done. */
+  /**
+   * Seeks to a virtual time. Later actions are replayed unless the user performs a new action
+   * first.
+   */
   | { readonly type: 'wind'; readonly toMs: number };
 
 export type Reply = { readonly view: SessionView } | { readonly error: string };

@@ -1,4 +1,7 @@
-/** Looks at a simulated cluster for a page. Never changes anything: the history is the same without it. */
+/**
+ * Builds views of a simulated cluster for the web UI. It is read-only and never affects the
+ * history.
+ */
 import { majorityOf } from '../../src/core/raft/quorum.ts';
 import { runsNewestFirst } from '../../src/core/cell/state/accessors.ts';
 import type { RunRecord } from '../../src/core/cell/state/state.ts';
@@ -21,9 +24,9 @@ import type {
   SessionView,
 } from './view.ts';
 
-/** The newest ones. */
+/** A view contains only this many of the newest runs. */
 const RUNS_MAX = 30;
-/** Kept until somebody looks. */
+/** Maximum number of events buffered between two views. */
 const HAPPENED_MAX = 2000;
 
 const letters: Readonly<Record<ModulePhase, string>> = {
@@ -40,14 +43,14 @@ const letters: Readonly<Record<ModulePhase, string>> = {
 export class Observer {
   readonly #cluster: Cluster;
   readonly #chronicle: Chronicle;
-  /** Virtual ms of the kernel that count as 0. */
+  /** Kernel time in virtual ms that views report as time 0. */
   readonly #originMs: number;
   #happened: HappeningView[] = [];
-  /** Messages since the last look, at `from * machines + to`. */
+  /** Message counts since the last view, indexed by `from * nodeCount + to`. */
   readonly #traffic: Uint32Array;
-  /** While all machines are down, nobody can be asked. */
+  /** The runs last shown. They are kept because no state is available while all nodes are down. */
   #shown: readonly (readonly [run: RunRecord, view: RunView])[] = [];
-  /** What was made of each run, as long as it does not change. */
+  /** Cached view of each run, valid until the run's revision changes. */
   readonly #runs = new Map<RunId, { readonly revision: number; readonly view: RunView }>();
 
   constructor(cluster: Cluster) {
@@ -68,7 +71,7 @@ export class Observer {
     };
   }
 
-  /** What is done to the cluster is told by what it changes. */
+  /** Performs a user action and records an event that describes its effect. */
   did(action: Action, perform: () => void): void {
     this.#chronicle.did(action, perform);
   }
@@ -100,7 +103,7 @@ export class Observer {
     };
   }
 
-  /** Of the node that has applied most. */
+  /** Returns the replica that has applied the most entries. */
   #newest(): Replica | undefined {
     let best: Replica | undefined;
     for (const { replica } of this.#cluster.nodes)
@@ -130,7 +133,7 @@ export class Observer {
     };
   }
 
-  /** Of the voters that see each other now. */
+  /** Returns how many more of the connected voters can fail, or -1 if there is no quorum. */
   #spare(replica: Replica | undefined): number {
     if (replica === undefined) return -1;
     const { network, nodes } = this.#cluster;

@@ -1,6 +1,7 @@
 /**
- * A live cluster of shipped node code that is driven by hand. Everything that is done to it is kept with its time, so the
- * same story has the same history everywhere, and winding back is playing it again up to a moment.
+ * An interactive simulated cluster that runs the production node code. Every action is recorded
+ * with its time, so a story has the same history everywhere, and rewinding is a replay up to the
+ * chosen time.
  */
 import { uuidV7 } from '../../src/core/lib/uuid-v7.ts';
 import { timingProfiles } from '../../src/options/timing.ts';
@@ -25,12 +26,15 @@ export class Session {
   readonly #story: Story;
   readonly #originMs: number;
   #deeds: readonly Deed[];
-  /** How many of them are done. */
+  /** Number of actions in `#deeds` that have been performed. */
   #done = 0;
-  /** Of the present story; undefined when it has to be made. */
+  /** Cached URL fragment of the current story; undefined if it must be recomputed. */
   #address: string | undefined;
 
-  /** @param works what may be submitted, by name, besides the examples. @throws Error in words when the story cannot be played. */
+  /**
+   * @param works Pipelines that can be submitted in addition to the examples, by name.
+   * @throws Error if the story is invalid.
+   */
   constructor(story: Story, works: Works = {}) {
     const { seed, machines, deeds } = story;
     checkMachines(story);
@@ -59,22 +63,22 @@ export class Session {
     this.#observer = new Observer(cluster);
   }
 
-  /** Whole virtual ms since the cluster stood. */
+  /** Whole virtual ms since the cluster formed. */
   get nowMs(): number {
     return this.#cluster.kernel.now - this.#originMs;
   }
 
-  /** Equal for equal histories. */
+  /** The trace hash. Identical histories have the same hash. */
   get hash(): string {
     return this.#cluster.kernel.hash.digest();
   }
 
-  /** What has been done, and what lies ahead after winding back. */
+  /** The story with all past actions and, after a rewind, the actions still to be replayed. */
   get story(): Story {
     return { ...this.#story, deeds: this.#deeds };
   }
 
-  /** Plays on; nothing moves any more after a violation. @param virtualMs whole. */
+  /** Advances the simulation by a whole number of virtual ms. Time stops after a violation. */
   advance(virtualMs: number): void {
     const untilMs = this.nowMs + Math.max(0, Math.round(virtualMs));
     for (;;) {
@@ -87,7 +91,10 @@ export class Session {
     this.#playTo(untilMs);
   }
 
-  /** Does this now. What lay ahead after winding back is forgotten. @throws Error in words when it cannot be done. */
+  /**
+   * Performs an action now and discards actions that were pending after a rewind.
+   * @throws Error if the action is invalid.
+   */
   act(action: Action): void {
     this.#check(action);
     this.#deeds = [...this.#deeds.slice(0, this.#done), { atMs: this.nowMs, action }];
@@ -96,7 +103,7 @@ export class Session {
     this.#perform(action);
   }
 
-  /** How it all stands. What is told as new is told once. */
+  /** Returns the current state. Each event appears in only one view. */
   view(): SessionView {
     this.#address ??= encodeStory(this.story) ?? '';
     return {

@@ -1,6 +1,6 @@
 /**
- * Runs that are under way when a story begins: the very machines that execute their steps in reality do so here. Until that is
- * so, what the leader would claim by itself is held back.
+ * Sets up runs that are already in progress when a story begins, with each module on the same node
+ * as in the real cluster. The leader's own claims are suppressed until the setup is complete.
  */
 import type { Command } from '../../src/core/cell/spec/types.ts';
 import { uuidV7 } from '../../src/core/lib/uuid-v7.ts';
@@ -10,18 +10,21 @@ import { WALL_EPOCH_MS } from '../kernel/kernel.ts';
 import { Submission } from '../own-pipeline/submission.ts';
 import { specOf, type Step, type Works } from './works.ts';
 
-/** With its next keepalive each machine is told of the claims that it has. */
+/** Setup time before the story begins. Each node receives its claims with its next keepalive. */
 const BEFORE_MS = 2000;
-/** For the runs to be accepted. */
+/** Time allowed for the runs to be accepted. */
 const ACCEPTED_MS = 1000;
 
 export class StandingRuns {
   #isHolding = false;
 
-  /** For the nodes of the cluster. */
+  /** Creates each node's proposal queue, which drops the leader's own claims during setup. */
   readonly proposals = (): Proposals => new HeldClaims(() => this.#isHolding);
 
-  /** @throws Error in words when they cannot be begun so. */
+  /**
+   * Submits the runs and claims their running modules.
+   * @throws Error if the cluster does not accept the runs.
+   */
   begin(cluster: Cluster, works: Works): void {
     const standing = Object.entries(works).filter(([, steps]) =>
       steps.some(({ running }) => running !== undefined),
@@ -44,11 +47,11 @@ export class StandingRuns {
     cluster.run(beginMs - cluster.kernel.now);
   }
 
-  /** As if the leader had planned it so. */
+  /** Proposes claims for the running modules as if the leader had planned them. */
   #claim(cluster: Cluster, { accepted }: Submission, steps: readonly Step[]): void {
     const { incarnation, replica } = cluster.leader()!;
     const claims = steps.flatMap(({ running }, module) => {
-      // An address may name a machine that there is not.
+      // A link may refer to a node that does not exist.
       const machine = running && cluster.nodes[running.on];
       const session = machine && replica!.state.sessionOfNode.get(machine.id);
       return session === undefined ? [] : [{ run: accepted!.run, module, session }];
@@ -68,7 +71,7 @@ class HeldClaims extends Proposals {
   }
 
   override add(command: Command, data: Uint8Array, done: ProposalDone | undefined): boolean {
-    // The leader waits for what becomes of its claims; ours are proposed by nobody.
+    // The leader's own claims have a completion callback; those proposed by `StandingRuns` do not.
     if (command.type !== 'claimBatch' || done === undefined || !this.#isHolding())
       return super.add(command, data, done);
     done(undefined);

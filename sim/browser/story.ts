@@ -1,20 +1,23 @@
-/** All that makes a history: the same story has the same one, event by event, wherever it is played. */
+/**
+ * A story is the complete input of a simulation: it produces the same events wherever it is
+ * replayed.
+ */
 import type { ScriptAction } from '../own-pipeline/script.ts';
 
 export interface Machine {
   readonly name: string;
-  /** Cpu slots. */
+  /** Number of CPU slots. */
   readonly slots: number;
 }
 
-/** What a person may do to the cluster. Machines are given by their position, or as `leader`, `follower`, `all`. */
+/** A user action. Nodes are identified by index, or as `leader`, `follower` or `all`. */
 export type Action =
   | ScriptAction
-  /** Of the work that the story has, by its name. */
+  /** Submits one of the story's pipelines by name. */
   | { readonly type: 'submit'; readonly work: string };
 
 export interface Deed {
-  /** Whole virtual ms since the cluster stood. */
+  /** Whole virtual ms since the cluster formed. */
   readonly atMs: number;
   readonly action: Action;
 }
@@ -22,10 +25,17 @@ export interface Deed {
 export interface Story {
   readonly seed: string;
   readonly machines: readonly Machine[];
-  /** Positions of those that were there first: they vote before all others, and the first of them leads. @default chance */
+  /**
+   * Indexes of the nodes that start first. They become voters first, and the first one is the
+   * leader.
+   * @default random
+   */
   readonly first?: readonly number[];
-  /** Positions of those that are down when it begins, and were never seen. @default none */
+  /**
+   * Indexes of the nodes that are down at the start and have never joined.
+   * @default none
+   */
   readonly away?: readonly number[];
-  /** In the order in which they are done. */
+  /** The user's actions in chronological order. */
   readonly deeds: readonly Deed[];
 }

@@ -1,11 +1,14 @@
 /**
- * What a page draws of a simulated cluster at one moment: plain data that passes between threads. Machines are named by
- * their position, times are virtual ms since the cluster stood.
+ * A snapshot of a simulated cluster for the web UI, as plain data that can be passed between
+ * threads. Nodes are identified by index. Times are virtual ms since the cluster formed.
  */
-/** Why a machine does nothing, or that it works. */
+/** Whether a node is running and, if not, why. */
 export type MachineState = 'up' | 'paused' | 'asleep' | 'down';
 
-/** What its node is to the cluster, by its own word: after a cut, two may say that they lead. `none`: it is down. */
+/**
+ * The role that a node believes it has; during a partition two nodes may both report `leader`. The
+ * role is `none` while the node is down.
+ */
 export type MachineRole =
   | 'leader'
   | 'candidate'
@@ -15,14 +18,14 @@ export type MachineRole =
   | 'seeking'
   | 'none';
 
-/** A module that is executed there, though perhaps nobody waits for its result any more. */
+/** A module running on a node. The cluster may no longer be waiting for its result. */
 export interface ExecutionView {
-  /** Position in `SessionView.runs`; -1 for a run that is no longer kept. */
+  /** Index in `SessionView.runs`, or -1 if the run is no longer listed. */
   readonly run: number;
   readonly module: string;
-  /** From 0 to 1; -1 for one that never ends by itself. */
+  /** Progress from 0 to 1, or -1 for an execution that never finishes. */
   readonly progress: number;
-  /** It may not run twice at once, since it has effects. */
+  /** Whether the module has side effects and so must not run twice at once. */
   readonly effectful: boolean;
 }
 
@@ -30,37 +33,40 @@ export interface MachineView {
   readonly name: string;
   readonly state: MachineState;
   readonly role: MachineRole;
-  /** Rises with each election; 0 for those without a log. */
+  /** The Raft term, or 0 for a node without a log. */
   readonly term: number;
   readonly slots: number;
-  /** Each turn of its program takes so long; 0 as usual. */
+  /** Duration in ms of each event-loop turn of a slow node; normally 0. */
   readonly turnMs: number;
   readonly executions: readonly ExecutionView[];
 }
 
 export type RunPhaseView = 'queued' | 'running' | 'paused' | 'succeeded' | 'failed' | 'cancelled';
 
-/** A run as the machine knows it that has heard most. */
+/** A run as seen by the most up-to-date node. */
 export interface RunView {
-  /** As in `thumbnails#3f`. */
+  /** Display name, such as `thumbnails#3f`. */
   readonly name: string;
   readonly phase: RunPhaseView;
-  /** Why it did not succeed, '' otherwise. */
+  /** Why the run failed or was cancelled; '' otherwise. */
   readonly reason: string;
   readonly submittedMs: number;
-  /** -1 while it goes on. */
+  /** End time, or -1 while the run is in progress. */
   readonly endedMs: number;
   /**
-   * A letter for each module: `w` waits for others, `r` ready, `c` given to a machine, `s` succeeded, `f` failed, `-` left
-   * out or cancelled, `e` stands for its items, which come behind all modules.
+   * One letter per module: `w` waiting, `r` ready, `c` claimed, `s` succeeded, `f` failed, `-`
+   * skipped or cancelled, `e` expanded into `foreach` items. The items follow all other modules.
    */
   readonly modules: string;
 }
 
-/** `fault`, `heal`: what was done to machines and network. `leader`, `voters`: who leads and who votes. */
+/**
+ * `fault` and `heal` are actions on nodes or the network. `leader` and `voters` are changes of
+ * leadership and membership.
+ */
 export type HappeningKind = 'fault' | 'heal' | 'leader' | 'voters' | 'work';
 
-/** One thing that happened, as a sentence that needs no knowledge of the protocol. */
+/** An event, described in a sentence that requires no knowledge of the protocol. */
 export interface HappeningView {
   readonly atMs: number;
   readonly kind: HappeningKind;
@@ -70,23 +76,25 @@ export interface HappeningView {
 export interface SessionView {
   readonly nowMs: number;
   readonly machines: readonly MachineView[];
-  /** The machine that leads, as most would say; -1 for none. */
+  /** Index of the leader with the highest term, or -1 if there is none. */
   readonly leader: number;
-  /** How many more voters may be lost while somebody can lead; -1 when nobody can now. */
+  /** How many more voters can fail without losing quorum, or -1 if quorum is already lost. */
   readonly spare: number;
-  /** Nothing that the first sends reaches the second. */
+  /** Blocked directions: nothing sent by `from` reaches `to`. */
   readonly cuts: readonly (readonly [from: number, to: number])[];
-  /** Messages since the view before. */
+  /** Message counts since the previous view. */
   readonly traffic: readonly (readonly [from: number, to: number, messages: number])[];
-  /** In the order in which they were accepted. */
+  /** Runs in the order in which they were accepted. */
   readonly runs: readonly RunView[];
-  /** Since the view before, oldest first. */
+  /** Events since the previous view, oldest first. */
   readonly happened: readonly HappeningView[];
-  /** How much of what was done lies ahead, after winding back. */
+  /** Number of actions still to be replayed after a rewind. */
   readonly ahead: number;
-  /** The end of an address that shows the same again (address.ts); '' when too much was done for one. */
+  /**
+   * URL fragment that replays this session (address.ts), or '' if the story is too long for a link.
+   */
   readonly address: string;
-  /** A promise that Skein broke: a bug. Nothing goes on after it. */
+  /** A violated invariant, which is a bug in Skein. The simulation stops at the violation. */
   readonly violation:
     | { readonly atMs: number; readonly invariant: string; readonly message: string }
     | undefined;

@@ -1,10 +1,10 @@
-/** The thread of a page in which the nodes run. */
+/** Entry point of the web worker that runs the simulated nodes. */
 import { decodeStory } from './address.ts';
 import type { Reply, Request } from './messages.ts';
 import { Session } from './session.ts';
 import type { Works } from './works.ts';
 
-/** The part of a worker's global scope that is used. */
+/** The subset of a worker's global scope that this file uses. */
 interface Scope {
   addEventListener(type: 'message', listener: (event: { readonly data: Request }) => void): void;
   postMessage(reply: Reply, moved: readonly never[]): void;
@@ -50,7 +50,7 @@ function perform(request: Request): Session {
 function advance(session: Session, virtualMs: number, withinMs = Infinity): void {
   const untilMs = session.nowMs + Math.round(virtualMs);
   const latest = performance.now() + withinMs;
-  // Time stands still after a violation.
+  // Time stops after a violation, so leave the loop when it no longer advances.
   for (let before = -1; before < session.nowMs && session.nowMs < untilMs;) {
     before = session.nowMs;
     session.advance(withinMs === Infinity ? untilMs - before : 1);

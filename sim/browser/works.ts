@@ -1,38 +1,49 @@
-/** What somebody may submit to an empty cluster: small pipelines in which something is to be seen when a machine dies. */
+/**
+ * Example pipelines for the browser simulator, small but long enough to show the effect of a node
+ * failure.
+ */
 import type { ModuleSpec, RunSpec } from '../../src/core/cell/spec/types.ts';
 import { commandOf } from '../workload/behaviour.ts';
 
 const MINUTE_MS = 60_000;
 
-/** A module, as far as it matters to a simulation: nothing is executed, so that it takes time is all that it does. */
+/** A simulated module. Nothing is executed; the module only takes time. */
 export interface Step {
   readonly name: string;
-  /** Positions of others. */
+  /** Indexes of the steps that this step depends on. */
   readonly needs?: readonly number[];
   readonly durationMs: number;
   readonly effectful?: boolean;
-  /** Slots that it takes. @default 1 */
+  /**
+   * Number of CPU slots that the step occupies.
+   * @default 1
+   */
   readonly cpu?: number;
-  /** Positions of the machines that have what it requires. @default all */
+  /**
+   * Indexes of the nodes that meet the step's requirements.
+   * @default all nodes
+   */
   readonly only?: readonly number[];
-  /** It is executed when the story begins, which makes its run one that is under way (standing-runs.ts). */
+  /** Set if the step is already running when the story begins (see standing-runs.ts). */
   readonly running?: {
-    /** Position of the machine. */
+    /** Index of the node that runs the step. */
     readonly on: number;
-    /** For how long. */
+    /** How long the step has been running, in ms. */
     readonly ranMs: number;
   };
 }
 
 export type Works = Readonly<Record<string, readonly Step[]>>;
 
-/** @param beginMs virtual ms at which the story begins, for steps that are running then. */
+/**
+ * @param beginMs Virtual time at which the story begins, used for steps that are already running.
+ */
 export function specOf(name: string, steps: readonly Step[], beginMs = 0): RunSpec {
   const modules = steps.map((step) => moduleOf(step, beginMs));
   return { name, params: {}, env: {}, bundles: {}, modules };
 }
 
-/** What a machine has so that steps which require it are executed there. */
+/** Returns the labels that a node needs to run the steps that are restricted to it. */
 export function labelsOf(machine: number, works: Works): Record<string, string> {
   const all = Object.values(works).flatMap((steps) =>
     steps.flatMap(({ only }) => (only?.includes(machine) === true ? [labelOf(only)] : [])),
@@ -48,7 +59,7 @@ function moduleOf(
   { name, needs = [], durationMs, effectful = false, cpu = 1, only, running }: Step,
   beginMs: number,
 ): ModuleSpec {
-  // It is still running when the story begins, whatever was expected.
+  // A running step must still be running when the story begins, even if it is overdue.
   const since =
     running === undefined
       ? {}
@@ -73,7 +84,10 @@ function moduleOf(
   };
 }
 
-/** One step, the same for many pieces, and one that needs them all. */
+/**
+ * Builds a fan-out pipeline: `first`, then `pieces` parallel copies of `piece`, then the steps in
+ * `last`.
+ */
 function fanned(first: Step, piece: Step, pieces: number, last: readonly Step[]): Step[] {
   const middle = Array.from({ length: pieces }, (_, at) => ({
     ...piece,

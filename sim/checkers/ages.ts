@@ -1,6 +1,7 @@
 /**
- * What clocks that are wrong, or set, may not do. S34: nothing is stopped for it, since only sleep makes leases void.
- * S35: a finished run is forgotten when it has been kept for its time, by virtual time, or when there are too many.
+ * Checks that wrong or adjusted wall clocks do no harm. S34: a node stops lease-bound work only
+ * after a real suspend. S35: a finished run is deleted only when its retention has passed in
+ * virtual time, or when too many runs are retained.
  */
 import {
   FINISHED_AGE_MAX_MS,
@@ -12,13 +13,13 @@ import type { NodeId, RunId } from '../../src/core/lib/ids.ts';
 import type { Applied, Checker, Report } from './checker.ts';
 import type { Conditions } from './clocks.ts';
 
-/** Of a limit, what is left by a leader that has just taken what was over it. */
+/** Fraction of a retention limit that is still in use after the leader has deleted the excess. */
 const NEAR = 0.9;
 
 export class AgeChecker implements Checker {
   readonly #report: Report;
   readonly #conditions: Conditions;
-  /** When a node last said that it had slept, virtual ms. */
+  /** Virtual time in ms at which each node last reported a suspend. */
   readonly #wokeAt = new Map<NodeId, number>();
   readonly #endedAt = new Map<RunId, number>();
 
@@ -27,7 +28,7 @@ export class AgeChecker implements Checker {
     this.#conditions = conditions;
   }
 
-  /** A node takes it that its machine has slept. */
+  /** Called when a node concludes that its machine was suspended. */
   saysItSlept({ id, name }: { readonly id: NodeId; readonly name: string }): void {
     const now = this.#conditions.now();
     if (this.#conditions.clocks.sleptMs(id, this.#wokeAt.get(id) ?? 0, now) === 0)

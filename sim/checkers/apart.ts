@@ -1,6 +1,7 @@
 /**
- * S42: a part of a cluster begins nothing that it left to the other part, nor what only one may execute while somebody there could
- * give it away. S43: an effectful module is not begun again whose success a cell has recorded that waited for no other.
+ * Checks execution during partitions. S42: one side of a partition claims neither work that it left
+ * to the other side nor an exclusive module that the other side could claim. S43: an effectful
+ * module does not start again after a cell with no diverged cells has recorded its success.
  */
 import { hasRivals } from '../../src/core/cell/state/remote-executions.ts';
 import { moduleName, specOf } from '../../src/core/cell/state/accessors.ts';
@@ -15,16 +16,16 @@ import type { Applied, Checker, NodeView, Report } from './checker.ts';
 export class ApartChecker implements Checker {
   readonly #report: Report;
   readonly #ledger: Ledger;
-  /** Claims from before the cluster was in two parts. */
+  /** Fences already checked, such as those of claims made before the partition. */
   readonly #known = new Set<Fence>();
-  /** Machines of which somebody said that they are off, and which of their starts was the last before. */
+  /** Nodes that an operator confirmed to be off, each with its boot number at that time. */
   readonly #vouched = new Map<NodeView, number>();
 
   constructor(report: Report, ledger: Ledger) {
     this.#report = report;
     this.#ledger = ledger;
     ledger.onRepeat = ({ name, runId, node }) => {
-      // What such a machine had recorded, it alone may know.
+      // A node that was confirmed to be off may hold the only record of a success.
       if (this.#vouched.size === 0)
         report('S43', `effectful module ${name} of ${runId} has succeeded, and begins on ${node}`);
     };
@@ -34,7 +35,10 @@ export class ApartChecker implements Checker {
     if (!this.#vouched.has(node)) this.#vouched.set(node, node.boot);
   }
 
-  /** A machine that was said to be off was started again: from then on two may do what only one may. */
+  /**
+   * Whether a node that was confirmed to be off has restarted. From then on, exclusive modules may
+   * overlap.
+   */
   get isWordBroken(): boolean {
     for (const [node, boot] of this.#vouched) if (node.boot > boot) return true;
     return false;
@@ -51,7 +55,7 @@ export class ApartChecker implements Checker {
       const module = state.runs.get(event.run)?.modules[event.module];
       if (module === undefined) continue;
       this.#learnName(state, module.run);
-      // What a node had finished when it was cut off, the others take for lost with it.
+      // During a partition the other side does not see this success and treats the module as lost.
       if (event.phase === 'succeeded' && !hasRivals(state))
         this.#ledger.succeeded({ runId: event.runId, name: moduleName(module) });
       if (event.phase === 'claimed' && command?.type === 'claimBatch')

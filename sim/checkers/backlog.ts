@@ -5,7 +5,7 @@
 import { MESSAGE_BYTES_MAX } from '../../src/protocol/limits.ts';
 import type { Report } from './checker.ts';
 
-/** @param queuedBytes what waits on the work channel of this link, after a message was queued. */
+/** @param queuedBytes Bytes waiting on this link's work channel just after a message was queued. */
 export function checkBacklog(report: Report, from: string, to: string, queuedBytes: number): void {
   if (queuedBytes > MESSAGE_BYTES_MAX)
     report('L14', `${from} has ${queuedBytes} bytes waiting for ${to} on the work channel`);

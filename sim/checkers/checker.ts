@@ -1,6 +1,7 @@
 /**
- * What checkers see and how they complain. A checker never changes anything; each gets called at the moments it asks
- * for. The views are structural, so that a test can hand a checker a violation made by hand.
+ * The interfaces through which checkers observe the cluster and report violations. Checkers are
+ * read-only and implement only the hooks they need. The views are structural so that tests can pass
+ * in fakes.
  */
 import type { CellState, RunRecord } from '../../src/core/cell/state/state.ts';
 import type { CellEvent, ClaimItem, Command, Reply } from '../../src/core/cell/spec/types.ts';
@@ -37,30 +38,33 @@ export interface ReplicaView {
   readonly raft: RaftView;
   readonly appliedIndex: LogIndex;
   readonly state: CellState;
-  /** Holds the planner lease at this moment. */
+  /** Whether this replica currently holds the planner lease. */
   mayPlan(): boolean;
 }
 
 export interface NodeView {
   readonly id: NodeId;
   readonly name: string;
-  /** Counts the incarnations. */
+  /** Number of times the node has started. */
   readonly boot: number;
-  /** Of the version that it runs, or ran last. */
+  /** Feature level of the version that the node runs or last ran. */
   readonly level: number;
   readonly replica: ReplicaView | undefined;
-  /** Blobs on the disk of its machine. */
+  /** The blobs on the node's disk. */
   readonly blobs: BlobShelf;
-  /** What a power cut now would leave of this node's log in this cell. */
+  /** Returns the part of this node's log in the cell that would survive a power loss now. */
   synced(cell: CellId): SyncedLog;
 }
 
-/** `S…` and `L…` of PROTOCOL §9, `T1`, `crash` for a process that failed by itself. */
+/**
+ * An ID from docs/internals/invariants.md (`S…`, `L…`, `T1`), or `crash` for an unprovoked process
+ * failure.
+ */
 export type Invariant = string;
 
 export type Report = (invariant: Invariant, message: string) => void;
 
-/** One entry as a replica applied it to its committed state. */
+/** A committed log entry that a replica has just applied. */
 export interface Applied {
   readonly node: NodeView;
   readonly cell: CellId;
@@ -68,37 +72,38 @@ export interface Applied {
   readonly command: Command | undefined;
   readonly reply: Reply | undefined;
   readonly events: readonly CellEvent[];
-  /** No replica applied this index before. */
+  /** Whether this is the first replica to apply this index. */
   readonly first: boolean;
   /**
-   * Runs whose past lies in another cell, as they are after this entry: it is the first one of a cell that goes on where another
-   * one was, or it takes runs in. Who follows runs by their events begins anew with these.
+   * Runs that this entry brought in from another cell, in their state after the entry. Set for the
+   * first entry of a successor cell and for imports. Checkers that follow runs by their events
+   * restart from these records.
    */
   readonly inherited?: readonly RunRecord[];
 }
 
 export interface Checker {
-  /** After each step of a node's Raft core. */
+  /** Called after each step of a node's Raft core. */
   stepped?(node: NodeView): void;
   applied?(applied: Applied): void;
   acknowledged?(node: NodeView, cell: CellId, index: LogIndex, term: Term): void;
   started?(node: NodeView, session: SessionId, fence: Fence): void;
-  /** As a leader, it proposes these claims. */
+  /** Called when a leader proposes claims. */
   planned?(
     node: NodeView,
     claims: readonly ClaimItem[],
     sessions: readonly PlannableSession[],
   ): void;
-  /** A vote, or an answer on the Raft channel, was handed to the network. */
+  /** Called when a node sends a vote request or a reply on the Raft channel. */
   raftSent?(node: NodeView, envelope: RaftEnvelope): void;
   readAsked?(node: NodeView, cell: CellId, id: number): void;
   readEnded?(node: NodeView, cell: CellId, id: number, index: LogIndex | undefined): void;
-  /** The node begins to ask which of its blobs are needed. */
+  /** Called when a node starts a garbage collection sweep of its blobs. */
   sweeping?(node: NodeView): void;
-  /** It takes a whole blob off its disk. */
+  /** Called when a node deletes a complete blob from its disk. */
   removing?(node: NodeView, cid: Cid): void;
-  /** It gives up the log on its disk, which is still there. */
+  /** Called just before a node discards its log, while the log is still on disk. */
   dropping?(node: NodeView): void;
-  /** The process is about to be gone; its disk still is as it was. */
+  /** Called just before a node's process dies, while its disk is still unchanged. */
   crashed?(node: NodeView): void;
 }

@@ -1,4 +1,7 @@
-/** Claims and results: S16 to S20 and S22, followed through the events of entries that are applied for the first time. */
+/**
+ * Checks claims and results (S16 to S20, S22) by following the events of each entry the first time
+ * it is applied.
+ */
 import { hasConditions, isMet } from '../../src/core/cell/state/conditions.ts';
 import { moduleName, specOf } from '../../src/core/cell/state/accessors.ts';
 import {
@@ -27,27 +30,32 @@ type ModuleEvent = Extract<CellEvent, { type: 'module' }>;
 type HedgeEvent = Extract<CellEvent, { type: 'hedge' }>;
 
 interface Followed {
-  /** A record that a merge replaces may have its items in other positions. */
+  /**
+   * The module's name. A merge may move `foreach` items to other indexes, so they are matched by
+   * name.
+   */
   name: string;
   phase: ModulePhase;
   lastFence: Fence;
-  /** Holder of the live claim, 0 for none. */
+  /** Session that holds the live claim, or 0 if there is none. */
   session: SessionId;
-  /** The claim of the second execution, if there is one. */
+  /** The claim of the hedge (second execution), if any. */
   hedge: { readonly fence: Fence; readonly session: SessionId } | undefined;
   effectful: boolean;
   recorded: number;
   generation: number;
-  /** Output values of the recorded result; of an earlier generation while this one has none. */
+  /**
+   * Output values of the recorded result, or of an earlier generation until this one has a result.
+   */
   values: Readonly<Record<string, Json>>;
   /** Fence of the last recorded failure. */
   failedFence: Fence;
 }
 
-/** A module is not made more often. */
+/** The generations that a module can reach through rebuilds. */
 const GENERATIONS = [1, 2, 3, 4, 5, 6, 7, 8, 9];
 
-/** Of a module, or of the items that stand for it. */
+/** Returns the generation of a module, or of each of its `foreach` items. */
 function generationsOf({ expansions, modules }: RunRecord, index: number): number[] {
   const { first = index, count = 1 } = expansions.get(index) ?? {};
   return modules.slice(first, first + count).map(({ generation }) => generation);
@@ -58,27 +66,30 @@ export class ClaimChecker implements Checker {
   readonly #ledger: Ledger;
   readonly #conditions: Conditions;
   readonly #modules = new Map<string, Followed>();
-  /** Which node may execute under a fence. */
+  /** The node that may execute under each fence, by cell and fence. */
   readonly #issued = new Map<string, NodeId>();
-  /** The same of runs that came from other cells, whose fences may be those of this one, too: cell, fence and node. */
+  /**
+   * Claims of runs from other cells, as cell, fence and node. Their fences may collide with this
+   * cell's.
+   */
   readonly #inherited = new Set<string>();
   readonly #nodeOfSession = new Map<string, NodeId>();
   readonly #finalRuns = new Map<string, string>();
-  /** Lists of which an item failed with `fail-fast`. */
+  /** `foreach` modules with `fail-fast` in which an item has failed. */
   readonly #failedLists = new Set<string>();
-  /** Of runs that live, as they were submitted. */
+  /** The spec of each live run as it was submitted. */
   readonly #specs = new Map<string, RunSpec>();
   claims = 0;
   results = 0;
-  /** Claims of modules that had been claimed before. */
+  /** Number of claims of modules that had been claimed before. */
   claimsAgain = 0;
-  /** Results that stood for an execution. */
+  /** Number of results that were reused instead of executing the module. */
   reused = 0;
-  /** Claims of second executions. */
+  /** Number of hedge claims. */
   hedges = 0;
-  /** Results of items of a `foreach`. */
+  /** Number of results of `foreach` items. */
   items = 0;
-  /** Overlaps that S20 excuses, since clocks differed or a machine slept. */
+  /** Number of overlaps that S20 tolerates because of clock drift or a suspend. */
   overlapsExcused = 0;
 
   constructor(report: Report, ledger: Ledger, conditions: Conditions) {
@@ -87,7 +98,7 @@ export class ClaimChecker implements Checker {
     this.#ledger = ledger;
     // S20: executions of an effectful module never overlap.
     ledger.onOverlap = (first, second) => this.#overlap(first, second);
-    // S19: nor does it go on with what was worked out from other inputs.
+    // S19: a module never resumes from a checkpoint that was computed from different inputs.
     ledger.onForeign = ({ name, runId, node, fence }) =>
       report(
         'S19',
@@ -126,8 +137,9 @@ export class ClaimChecker implements Checker {
   }
 
   /**
-   * Continues from the run as it is now. S18: what was final here is still final. Only a success in
-   * the other cell changes how a module ended, in a new generation, and it never undoes a success.
+   * Restarts tracking from the run's current record. S18: a module that was final stays final. Only
+   * a success in the other cell can change its outcome, in a new generation, and a success is never
+   * undone.
    */
   #inherit(applied: Applied, run: RunRecord): void {
     const { cell } = applied;
@@ -171,10 +183,11 @@ export class ClaimChecker implements Checker {
     }
   }
 
-  /** S17: a worker never starts before its claim is committed, and only its own. */
+  /** S17: a worker starts only its own claims, and only after they are committed. */
   started(node: NodeView, session: SessionId, fence: Fence): void {
     if ([...this.#cells].some((cell) => this.#isIssued(cell, fence, node.id))) return;
-    // It may work for another cell than the one whose log it still has. Fences of two cells say nothing of each other.
+    // A node may work for a different cell than the one whose log it holds, and fences of different
+    // cells are unrelated, so check every cell.
     const owners = [...this.#cells]
       .map((cell) => this.#issued.get(`${cell} ${fence}`))
       .filter((id) => id !== undefined);
@@ -207,7 +220,7 @@ export class ClaimChecker implements Checker {
     if (event.type === 'hedge') this.#hedge(applied, event);
     if (event.type === 'runFinal') {
       const key = `${cell} ${event.run}`;
-      // S18: what is final stays final.
+      // S18: a run ends only once.
       const before = this.#finalRuns.get(key);
       if (before !== undefined)
         this.#report(
@@ -219,7 +232,9 @@ export class ClaimChecker implements Checker {
     }
   }
 
-  /** A cell that goes on where another one was has its sessions. */
+  /**
+   * Returns the node of a session. A successor cell inherits sessions, so fall back to the state.
+   */
   #holderOf({ cell, node }: Applied, session: SessionId): NodeId | undefined {
     return (
       this.#nodeOfSession.get(`${cell} ${session}`) ??
@@ -227,7 +242,10 @@ export class ClaimChecker implements Checker {
     );
   }
 
-  /** One that needs nothing more is over at once, and its specification a summary. */
+  /**
+   * Remembers the spec of a new run. A run with nothing to execute ends at once and keeps only a
+   * summary.
+   */
   #submitted({ cell, node }: Applied, number: RunNumber): void {
     const run = node.replica?.state.runs.get(number);
     if (run !== undefined && !run.summary) this.#specs.set(`${cell} ${number}`, run.spec);
@@ -261,7 +279,10 @@ export class ClaimChecker implements Checker {
     followed.phase = event.phase;
   }
 
-  /** S18: what is final stays so within a generation; only a committed Invalidate begins the next one, of what succeeded. */
+  /**
+   * S18: a final phase never changes within a generation. Only a committed Invalidate of a
+   * succeeded module starts a new generation.
+   */
   #reopened(
     { command, node }: Applied,
     event: ModuleEvent,
@@ -291,13 +312,13 @@ export class ClaimChecker implements Checker {
     const holder = this.#holderOf(applied, event.session);
     const again = event.fence === followed.lastFence;
     if (again) {
-      // A node that came back keeps its claim, under the same fence and in its new session.
+      // A node that reconnects keeps its claim under the same fence in its new session.
       if (!this.#isIssued(cell, event.fence, holder))
         this.#report('S16', `${name} is claimed under fence ${event.fence} by two nodes`);
     } else {
       this.claims += 1;
       if (followed.lastFence !== 0) this.claimsAgain += 1;
-      // S16: one live claim, and fences strictly rise.
+      // S16: a module has one live claim, and its fences strictly increase.
       if (followed.session !== 0)
         this.#report(
           'S16',
@@ -310,7 +331,7 @@ export class ClaimChecker implements Checker {
         );
       if (holder !== undefined) this.#issued.set(`${cell} ${event.fence}`, holder);
     }
-    // S22: nothing of a run that has ended (cancelled, for example) is claimed.
+    // S22: no module is claimed after its run has ended, for example by cancellation.
     if (this.#finalRuns.has(`${cell} ${event.run}`))
       this.#report('S22', `${name} is claimed after its run had ended`);
     followed.lastFence = event.fence;
@@ -320,22 +341,25 @@ export class ClaimChecker implements Checker {
     if (run === undefined || module === undefined) return;
     const spec = specOf(module);
     followed.effectful = spec.effectful;
-    // Something that it needs may be made again meanwhile.
+    // A kept claim skips the checks below, because a dependency may be rebuilding by now.
     if (again) return;
-    // S22: nor an item, when another one of its list has failed for good.
+    // S22: no item is claimed after another item of its fail-fast list has finally failed.
     if (module.item !== -1 && this.#failedLists.has(`${cell} ${event.run}/${module.template}`))
       this.#report(
         'S22',
         `${name} is claimed after another item of its list had failed, which says fail-fast`,
       );
-    // S19: claimable only when everything it needs is done.
-    // Where modules have conditions, whatever end of it counts, and S39 says more.
+    // S19: a module can be claimed only when all its dependencies are done. In runs with conditions
+    // any final phase counts as done, and S39 checks the rest.
     const open = spec.needs.filter((need) => !isMet(run.modules[need]!));
     if (open.length > 0)
       this.#report('S19', `${name} is claimed though its needs ${open.join()} are not done`);
   }
 
-  /** S16: a second live claim only beside a first one, by another node, and of a module that asks for it. */
+  /**
+   * S16: a hedge requires a live first claim on a different node, and a module that enables
+   * hedging.
+   */
   #hedge(applied: Applied, event: HedgeEvent): void {
     const { cell, node } = applied;
     const followed = this.#modules.get(`${cell} ${event.run}/${event.module}`);
@@ -343,7 +367,7 @@ export class ClaimChecker implements Checker {
     if (followed === undefined || followed.session === 0)
       return this.#report('S16', `${name} has a second copy and no first one`);
     if (!event.on) {
-      // The first ended: the second is the claim of the module from here on.
+      // The first execution ended, so the hedge becomes the module's claim.
       if (event.fence === followed.lastFence && followed.hedge !== undefined) {
         followed.lastFence = followed.hedge.fence;
         followed.session = followed.hedge.session;
@@ -377,17 +401,17 @@ export class ClaimChecker implements Checker {
     const module = node.replica?.state.runs.get(event.run)?.modules[event.module];
     if (module === undefined || module.item === -1) return;
     const spec = this.#specs.get(`${cell} ${event.run}`)?.modules[module.template];
-    // One that may fail ends no others.
+    // An item that is allowed to fail does not stop the other items.
     const mayFail = spec?.continueOnError === true || spec?.excusedItems?.includes(module.item);
     if (spec?.foreach?.failFast === true && mayFail !== true)
       this.#failedLists.add(`${cell} ${event.run}/${module.template}`);
   }
 
-  /** S19: what was recorded was computed from the recorded results of what it needs. */
+  /** S19: a recorded result was computed from the recorded results of the module's dependencies. */
   #succeeded(applied: Applied, event: ModuleEvent, name: string): void {
     const run = applied.node.replica?.state.runs.get(event.run);
     const module = run?.modules[event.module];
-    // The items of a list are what is executed, and judged.
+    // An expanded `foreach` module is not executed itself; its items are checked instead.
     if (run === undefined || module === undefined || run.expansions.has(event.module)) return;
     const spec = (this.#specs.get(`${applied.cell} ${event.run}`) ?? run.spec).modules[
       module.template
@@ -404,7 +428,8 @@ export class ClaimChecker implements Checker {
     const item = module.item === -1 ? undefined : this.#item(applied.cell, run, spec, module.item);
     if (module.item !== -1) this.items += 1;
     const isKnown = module.item === -1 || spec.foreach !== undefined;
-    // What is made again may be another: an effectful module that had begun counts all the same, and a result is taken over from any generation.
+    // A rebuilt dependency may have different outputs. An effectful module that had already started
+    // still counts, and a reused result may come from any generation.
     const isRemade =
       spec.effectful &&
       spec.needs.some((need) => generationsOf(run, need).some((generation) => generation > 1));
@@ -424,7 +449,7 @@ export class ClaimChecker implements Checker {
         this.#report('S18', `${name} took over a result and did not ask for it`);
       return;
     }
-    // And somebody did execute it, under this fence.
+    // The ledger must also contain a successful execution under this fence.
     const executions = this.#ledger
       .under(event.runId, event.fence)
       .filter((one) => one.name === moduleName(module));
@@ -440,7 +465,7 @@ export class ClaimChecker implements Checker {
       );
   }
 
-  /** Recorded values of one module. */
+  /** Returns the recorded output values of a module. */
   #values(cell: CellId, run: RunRecord, module: number): Followed['values'] {
     return (
       this.#modules.get(`${cell} ${run.number}/${module}`)?.values ??
@@ -449,7 +474,10 @@ export class ClaimChecker implements Checker {
     );
   }
 
-  /** A module, or the items of one; where modules have conditions, only those that have succeeded. */
+  /**
+   * Returns the module or its `foreach` items. In runs with conditions, only those that succeeded
+   * are returned.
+   */
   #givers(cell: CellId, run: RunRecord, module: number): number[] {
     const expansion = run.expansions.get(module);
     const all =
@@ -457,13 +485,16 @@ export class ClaimChecker implements Checker {
         ? [module]
         : Array.from({ length: expansion.count }, (_, at) => expansion.first + at);
     const { modules } = this.#specs.get(`${cell} ${run.number}`) ?? run.spec;
-    // One whose files are being made again has given its values to those that are under way.
+    // A module that is being rebuilt has already passed its values to running dependents.
     const hasGiven = ({ phase, generation }: ModuleRecord): boolean =>
       phase === 'succeeded' || (generation > 1 && !isFinal(phase));
     return hasConditions(modules) ? all.filter((each) => hasGiven(run.modules[each]!)) : all;
   }
 
-  /** What a module sees of a need: of one with `foreach` the list of what its items put out, and not the list that it is itself an item of. */
+  /**
+   * Returns the values that a module receives from a dependency. A `foreach` dependency yields the
+   * list of its items' outputs. The list that the module itself iterates over is omitted.
+   */
   #seen(cell: CellId, run: RunRecord, need: number, { foreach }: ModuleSpec): Followed['values'] {
     const expansion = run.expansions.get(need);
     if (expansion === undefined) return this.#values(cell, run, need);
@@ -476,11 +507,14 @@ export class ClaimChecker implements Checker {
     const sums = this.#givers(cell, run, need).map(
       (item) => this.#values(cell, run, item)['sum'] ?? null,
     );
-    // Of no items nobody says what they would have put out.
+    // An empty `foreach` has no items, so its output names are unknown.
     return sums.length === 0 ? {} : { sum: sums };
   }
 
-  /** The value or the cid that an item is, from what was recorded of the need that has the list. */
+  /**
+   * Returns the value or CID of a `foreach` item, derived from the recorded result of the list's
+   * producer.
+   */
   #item(cell: CellId, run: RunRecord, { foreach }: ModuleSpec, item: number): Json {
     const source = foreach?.source;
     if (source === undefined || source.type === 'param') return null;
@@ -510,7 +544,8 @@ export class ClaimChecker implements Checker {
       if (followed === undefined || reply.verdicts[position] !== 'accepted') continue;
       const name = `module ${item.module} of run ${item.run}`;
       this.results += 1;
-      // S18: one recorded success. Where what it took was made again and is something else, it is accepted, not recorded, and executed once more.
+      // S18: at most one success is recorded. If an input was rebuilt with different content, the
+      // result is accepted but not recorded, and the module runs again.
       const isFree = applied.events.some(
         (event) =>
           event.type === 'module' &&
@@ -524,7 +559,7 @@ export class ClaimChecker implements Checker {
       if (!item.outcome.ok) followed.failedFence = item.fence;
       if (followed.recorded > 1)
         this.#report('S18', `${name} has ${followed.recorded} recorded results`);
-      // S20: an effectful module only under its last fence.
+      // S20: the result of an effectful module is accepted only under its latest fence.
       if (followed.effectful && item.fence !== followed.lastFence)
         this.#report(
           'S20',

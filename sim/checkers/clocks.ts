@@ -1,22 +1,28 @@
 /**
- * What the clocks of the nodes did, so that S20 and S25 can tell a violation from what no protocol with leases promises:
- * they hold while the rates of any two clocks are within 10 % of each other and no machine slept longer than the margin.
+ * Records how the nodes' clocks behaved. S20 and S25 rely on leases, so they hold only while any
+ * two clock rates are within 10 % of each other and no machine was suspended for longer than the
+ * margin.
  */
 import type { NodeId } from '../../src/core/lib/ids.ts';
 
 const RATIO_MAX = 1.1;
-/** A node does not notice a shorter sleep: clocks that tell sleep may be exact to no more than a second. */
+/**
+ * A node does not detect shorter suspends, because the clocks that reveal them may have a
+ * resolution of one second.
+ */
 const SLEEP_NOTICED_MS = 1000;
 
-/** What the checkers are told of the world, since it decides what may be demanded. */
+/**
+ * Facts about the simulated environment that determine which guarantees the checkers can require.
+ */
 export interface Conditions {
-  /** Virtual ms. */
+  /** Returns the virtual time in ms. */
   now(): number;
   readonly electionMs: number;
-  /** By how much a session outlives the self-fence of its worker. */
+  /** How much longer a session lasts than its worker's self-fencing timeout. */
   readonly marginMs: number;
   readonly clocks: ClockRecord;
-  /** A machine of which somebody said that it is off runs again. */
+  /** Whether a node that was confirmed to be off has restarted. */
   isWordBroken?(): boolean;
 }
 
@@ -29,14 +35,14 @@ export class ClockRecord {
   readonly #rates = new Map<NodeId, Rate[]>();
   readonly #sleeps = new Map<NodeId, { readonly from: number; to: number }[]>();
 
-  /** From `at` on (virtual ms) this node's clocks tick `rate` times as fast as virtual time. */
+  /** Records that from virtual time `at` this node's clocks run at `rate` times the true speed. */
   rateChanged(node: NodeId, rate: number, at: number): void {
     const list = this.#rates.get(node);
     if (list === undefined) this.#rates.set(node, [{ at, rate }]);
     else list.push({ at, rate });
   }
 
-  /** The monotonic clock of this node stands still from now on. */
+  /** Records that this node is suspended, which stops its monotonic clock. */
   fellAsleep(node: NodeId, at: number): void {
     const list = this.#sleeps.get(node);
     if (list === undefined) this.#sleeps.set(node, [{ from: at, to: Infinity }]);
@@ -49,8 +55,9 @@ export class ClockRecord {
   }
 
   /**
-   * Since `sinceMs`, have the clocks of these nodes kept within 10 % of each other, and has none of them slept for longer?
-   * @param now virtual ms: for who is still asleep.
+   * Whether, since `sinceMs`, the clock rates of these nodes stayed within 10 % of each other and
+   * no node was suspended for longer than `sleepMaxMs`.
+   * @param now Virtual time, used for nodes that are still suspended.
    */
   hold(nodes: readonly NodeId[], sinceMs: number, now: number, sleepMaxMs: number): boolean {
     let slowest = Infinity;
@@ -73,7 +80,10 @@ export class ClockRecord {
     return first === -1 ? [1, ...rates] : rates;
   }
 
-  /** When it was `ms` ago (virtual ms) for this node, which does not count the short sleeps since. */
+  /**
+   * Returns the virtual time that this node perceives as `ms` ago, given that it does not count
+   * short suspends.
+   */
   ago(node: NodeId, ms: number, now: number): number {
     let at = now - ms;
     for (const { from, to } of this.#sleeps.get(node)?.toReversed() ?? []) {
@@ -83,7 +93,7 @@ export class ClockRecord {
     return at;
   }
 
-  /** The longest sleep of this node that was not over at `sinceMs`. */
+  /** Returns the duration of this node's longest suspend that had not ended by `sinceMs`. */
   sleptMs(node: NodeId, sinceMs: number, now: number): number {
     let longest = 0;
     for (const { from, to } of this.#sleeps.get(node) ?? [])

@@ -1,6 +1,7 @@
 /**
- * Who is executed, and who is not: S39 (nothing whose `if` is false), S40 (nothing is left out whose `if` is true, as what cleans up). How
- * the needs of a module stand is worked out here once more, by walking back through all that came before.
+ * Checks module conditions. S39: no module runs if its `if` is false. S40: no module is skipped if
+ * its `if` is true, cleanup modules included. The checker derives the status of dependencies
+ * independently, by walking all ancestors.
  */
 import {
   CANCELLED,
@@ -17,16 +18,19 @@ import type { Applied, Checker, NodeView, Report } from './checker.ts';
 interface FollowedRun {
   readonly spec: RunSpec;
   readonly phases: Map<number, ModulePhase>;
-  /** By module that is an item: whose. */
+  /** Index of the `foreach` module that each item belongs to, by item index. */
   readonly templates: Map<number, number>;
-  /** The same: where in its list. */
+  /** Position of each item in its list, by item index. */
   readonly places: Map<number, number>;
-  /** What open conditions came to. */
+  /** Results of the conditions that are evaluated at run time, by module. */
   readonly answers: Map<number, number>;
   cancels: number;
-  /** Something was claimed: who waits for a run of the same group has nothing to clean up. */
+  /**
+   * Whether any module was claimed. A run still waiting for its concurrency group has nothing to
+   * clean up.
+   */
   hasBegun: boolean;
-  /** Files were lost and made again, or the run was given up for that: then more may happen than is followed here. */
+  /** Whether lost files were rebuilt or made the run fail. The checker does not model such runs. */
   isDisturbed: boolean;
 }
 
@@ -36,7 +40,7 @@ export class ConditionChecker implements Checker {
   readonly #report: Report;
   readonly #runs = new Map<string, FollowedRun>();
   readonly #cancels = new Set<string>();
-  /** Claims that were judged, and modules that ended without one. */
+  /** Counts of checked claims and of modules that ended without a claim. */
   executed = 0;
   skipped = 0;
 
@@ -92,7 +96,8 @@ export class ConditionChecker implements Checker {
     if (event.type === 'runSubmitted') {
       const run = node.replica?.state.runs.get(event.run);
       if (run?.spec.concurrency !== undefined) this.#cancelledFor(cell, node, run);
-      // What a run takes over is not judged, and one that is over at once has nothing to clean up.
+      // Reruns are not checked because they reuse results, and a run that ends at once has nothing
+      // to clean up.
       if (run === undefined || run.flow === null || run.rerunOf !== 0) return;
       this.#runs.set(`${cell} ${event.run}`, {
         spec: run.spec,
@@ -127,7 +132,9 @@ export class ConditionChecker implements Checker {
     if (event.type === 'runFinal') this.#runs.delete(key);
   }
 
-  /** With `cancel-in-progress` a run that comes cancels others, which clean up as after any other cancel. */
+  /**
+   * With `cancel-in-progress`, a new run cancels others, which clean up as after any other cancel.
+   */
   #cancelledFor(cell: CellId, { replica }: NodeView, { number }: RunRecord): void {
     for (const run of replica?.state.runs.values() ?? []) {
       const followed = this.#runs.get(`${cell} ${run.number}`);
@@ -137,7 +144,10 @@ export class ConditionChecker implements Checker {
     }
   }
 
-  /** S39 */
+  /**
+   * S39: a module is claimed only after its dependencies have ended, and only if its condition is
+   * true.
+   */
   #claimed(run: FollowedRun, module: number, runId: string): void {
     const position = run.templates.get(module) ?? module;
     run.hasBegun = true;
@@ -151,7 +161,10 @@ export class ConditionChecker implements Checker {
       this.#report('S39', `${name} of ${runId} is claimed though its condition is false`);
   }
 
-  /** S40: whoever is cancelled twice has no time to clean up. */
+  /**
+   * S40: a module whose condition is true is not skipped. A run that is cancelled twice skips its
+   * cleanup.
+   */
   #leftOut(run: FollowedRun, position: number, runId: string): void {
     const module = run.spec.modules[position];
     if (module?.condition === undefined || run.cancels > 1 || run.isDisturbed) return;
@@ -162,7 +175,7 @@ export class ConditionChecker implements Checker {
       this.#report('S40', `${module.name} of ${runId} is left out though its condition holds`);
   }
 
-  /** One failed with which it stands and falls. */
+  /** Whether a module in one of this module's `together` groups has failed. */
   #isBoundToFailed(run: FollowedRun, position: number): boolean {
     const { spec, phases } = run;
     const { together = [] } = spec.modules[position]!;
@@ -197,7 +210,7 @@ export class ConditionChecker implements Checker {
   }
 }
 
-/** It may fail, or all of its items may that have. */
+/** Whether the module is allowed to fail, or all of its failed items are. */
 function mayHaveFailed(
   { spec, phases, templates, places }: FollowedRun,
   position: number,

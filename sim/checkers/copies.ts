@@ -1,7 +1,10 @@
 /**
- * S24: what a recorded result left was on as many synced disks at commit as it had to be, and whoever the log names as a
- * holder had it. How many that are is computed here once more, from the specification as it was submitted. Before a run
- * succeeds, somebody has had what it took over from earlier results. And no module begins without its files and its code.
+ * Checks file replication (S24):
+ * - When a result is committed, its outputs are on the required number of synced disks. The checker
+ *   derives that number independently from the submitted spec.
+ * - Every node that the log names as a holder has the files.
+ * - Before a run succeeds, a holder is confirmed for all files reused from earlier results.
+ * - No module starts without its input files and code.
  */
 import type { CellState } from '../../src/core/cell/state/state.ts';
 import type {
@@ -22,18 +25,21 @@ import type { Applied, Checker, NodeView, Report } from './checker.ts';
 export class CopyChecker implements Checker {
   readonly #report: Report;
   readonly #nodeOf: (id: NodeId) => NodeView | undefined;
-  /** By cell and run: a run that ends forgets it. */
+  /** Submitted specs by cell and run, kept here because a finished run drops its spec. */
   readonly #specs = new Map<string, RunSpec>();
-  /** Results with files, and those that were sent back. */
+  /** Counts of committed results with files, and of results rejected for having too few copies. */
   committed = 0;
   sentBack = 0;
-  /** Nodes that results named as unable. */
+  /** Number of nodes that results reported as unable to store a copy. */
   unable = 0;
-  /** By cell and run: modules with files of an earlier result, of which no holder was committed since. */
+  /**
+   * Modules that reuse files of an earlier result and have no confirmed holder yet, by cell and
+   * run.
+   */
   readonly #unseen = new Map<string, Set<number>>();
-  /** Modules with files of an earlier result. */
+  /** Number of modules that reused the files of an earlier result. */
   takenOver = 0;
-  /** Modules that ran again. */
+  /** Number of modules that were rebuilt. */
   invalidated = 0;
 
   constructor(report: Report, nodeOf: (id: NodeId) => NodeView | undefined, ledger?: Ledger) {
@@ -108,7 +114,10 @@ export class CopyChecker implements Checker {
     }
   }
 
-  /** What is not done twice is taken over whatever became of its files. */
+  /**
+   * Tracks reused files. Effectful modules are exempt: their results are reused even if the files
+   * are lost.
+   */
   #tookOver(
     state: CellState,
     cell: CellId,
@@ -150,12 +159,12 @@ export class CopyChecker implements Checker {
         'S24',
         `${name} was recorded with ${present.length} copies, though ${Math.min(wanted, able)} could have been had`,
       );
-    // The first is its own node.
+    // The first holder is the node that ran the module.
     for (const [position, holder] of holders.entries())
       this.#holds(holder, Object.values(outcome.files), name, position > 0);
   }
 
-  /** @param isCopy it promised to keep what another node left, which holds for a while. */
+  /** @param isCopy Whether the holder stores a copy for another node. Such copies may expire. */
   #holds(holder: NodeId, refs: readonly FilesRef[], name: string, isCopy: boolean): void {
     const shelf = this.#nodeOf(holder)?.blobs;
     const lacking =
@@ -172,7 +181,10 @@ export class CopyChecker implements Checker {
   }
 }
 
-/** What a fault took or changed counts as there: nobody could know. */
+/**
+ * Returns the blobs of a file or tree that are missing. Blobs damaged by a fault count as present,
+ * since the node could not know.
+ */
 function lackingOf(shelf: BlobShelf, { cid, kind }: FilesRef): Cid[] {
   if (shelf.harmed.has(cid)) return [];
   if (isMissing(shelf, cid)) return [cid];
@@ -181,13 +193,16 @@ function lackingOf(shelf: BlobShelf, { cid, kind }: FilesRef): Cid[] {
   return files.filter((file) => !shelf.harmed.has(file) && isMissing(shelf, file));
 }
 
-/** What a power cut now would leave is not these bytes. */
+/** Whether the blob would be missing or corrupt after a power loss now. */
 function isMissing(shelf: BlobShelf, cid: Cid): boolean {
   const whole = shelf.whole.get(cid);
   return whole === undefined || whole.loose === true || isWrong(shelf, cid);
 }
 
-/** Two of what nobody takes and of what touches the world outside, one of all else that leaves files. */
+/**
+ * Returns the required number of copies: two for final artifacts and for outputs of effectful
+ * modules, otherwise one.
+ */
 function copiesOf({ modules }: RunSpec, index: number): number {
   const { files, effectful } = modules[index]!;
   const outputs = files?.outputs ?? [];

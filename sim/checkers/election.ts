@@ -1,4 +1,4 @@
-/** Elections: S1 and S6, the votes as they leave the node. */
+/** Checks elections (S1, S6). Votes are checked when they are sent. */
 import { isVoter } from '../../src/core/raft/config.ts';
 import type { CellId, MemberId, NodeId, Term } from '../../src/core/lib/ids.ts';
 import type { RaftEnvelope } from '../../src/protocol/raft-codec.ts';
@@ -14,7 +14,7 @@ export class ElectionChecker implements Checker {
     { readonly term: Term; readonly votedFor: MemberId | '' }
   >();
   readonly #leading = new Map<NodeId, { readonly cell: CellId; readonly term: Term }>();
-  /** Leaderships seen, for the figures. */
+  /** Number of leaderships observed, for the statistics. */
   elections = 0;
 
   constructor(report: Report) {
@@ -39,7 +39,8 @@ export class ElectionChecker implements Checker {
     this.#leading.set(node.id, { cell, term });
     const key = `${cell} ${term}`;
     const other = this.#leaders.get(key);
-    // S10: only voters are electable (rule 9), or quorums of nobody's configuration would count.
+    // S10: only voters can be elected (rule 9 in docs/internals/raft.md). Otherwise a quorum
+    // outside every configuration would count.
     if (!isVoter(replica.raft.config, replica.self))
       this.#report(
         'S10',
@@ -55,7 +56,10 @@ export class ElectionChecker implements Checker {
       );
   }
 
-  /** S6: nobody votes for two candidates in one term, across restarts. A candidate's Vote is a vote for itself. */
+  /**
+   * S6: no member votes for two candidates in one term, even across restarts. A vote request counts
+   * as the candidate's vote for itself.
+   */
   raftSent(node: NodeView, envelope: RaftEnvelope): void {
     const { message, cell, from, to } = envelope;
     if (message.type === 'voteReply' && message.granted)
@@ -74,7 +78,10 @@ export class ElectionChecker implements Checker {
       );
   }
 
-  /** S6: what is synced never goes back, and a vote in a term never changes. Called after each sync. */
+  /**
+   * S6: the synced term never decreases, and a vote never changes within a term. Called after each
+   * sync.
+   */
   synced(cell: CellId, member: MemberId, term: Term, votedFor: MemberId | ''): void {
     const key = `${cell} ${member}`;
     if (this.#lostDisks.has(key)) return;

@@ -1,6 +1,6 @@
 /**
- * S41: of the runs of one `concurrency` group at most one is under way. A run is, from its first claim until it has ended and
- * everything that was told to stop has stopped; who that is tells the ledger.
+ * S41: at most one run of a `concurrency` group is in progress. A run is in progress from its first
+ * claim until it has ended and, according to the ledger, all its executions have stopped.
  */
 import type { CellEvent, Concurrency } from '../../src/core/cell/spec/types.ts';
 import type { CellId, Fence, RunId, RunNumber, SessionId } from '../../src/core/lib/ids.ts';
@@ -15,9 +15,9 @@ interface Told {
 }
 
 interface FollowedCell {
-  /** By run that lives and has a group. */
+  /** The live runs that belong to a concurrency group. */
   readonly runs: Map<RunNumber, { readonly group: string; readonly runId: RunId; begun: boolean }>;
-  /** Executions that were told to stop, by fence, and the group of each. */
+  /** Executions that were ordered to stop, with their group, by fence. */
   readonly told: Map<Fence, Told & { readonly group: string }>;
 }
 
@@ -25,7 +25,7 @@ export class GroupChecker implements Checker {
   readonly #report: Report;
   readonly #ledger: Ledger;
   readonly #cells = new Map<CellId, FollowedCell>();
-  /** Claims of runs that have a group. */
+  /** Number of checked claims of runs that belong to a group. */
   judged = 0;
 
   constructor(report: Report, ledger: Ledger) {
@@ -43,7 +43,8 @@ export class GroupChecker implements Checker {
         if (spec?.concurrency !== undefined) this.#came(cell, event, spec.concurrency);
       } else this.#event(cell, event);
     }
-    // Two that were under way where two clusters met have both begun; the claims of either count from here on.
+    // Two runs of one group may both be in progress when two cells merge. Only claims after the
+    // merge are checked.
     for (const { number, runId, spec, summary } of inherited)
       if (!summary && spec.concurrency !== undefined && !cell.runs.has(number))
         this.#came(cell, { run: number, runId }, spec.concurrency);
@@ -70,7 +71,7 @@ export class GroupChecker implements Checker {
         return;
       }
       case 'sessionClosed':
-        // What is executed for a session that has ended is known to nobody.
+        // The cluster cannot know what is still running under a closed session.
         for (const [fence, { session }] of told) if (session === event.session) told.delete(fence);
         return;
       case 'runFinal':

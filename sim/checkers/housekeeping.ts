@@ -1,7 +1,8 @@
 /**
- * S32: a sweep removes nothing that is pinned, nor what a run that lives refers to. Runs that came, and copies that were
- * recorded, while the cell was asked are unknown to it: what counts is needed when it begins and when the blob goes.
- * L11: what nobody needs any more goes.
+ * Checks blob garbage collection. S32: a sweep never deletes a blob that is pinned or that a live
+ * run references. A sweep cannot see runs and copies recorded while it queries the cell, so a blob
+ * counts as needed only if it is needed both when the sweep starts and when it is deleted. L11:
+ * unneeded blobs are eventually deleted.
  */
 import { bundleBlobs } from '../../src/core/cell/spec/files.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../src/core/cell/state/state.ts';
@@ -17,12 +18,12 @@ type Needed = ReadonlyMap<Cid, readonly string[]>;
 
 export class HousekeepingChecker implements Checker {
   readonly #report: Report;
-  /** Of each cell, as whoever came first applied it. */
+  /** The newest state of each cell, from the replica that applied the last entry first. */
   readonly #newest = new Map<CellId, CellState>();
-  /** By node, as its last sweep began: what is needed, and by which runs. */
+  /** For each node, the blobs needed when its last sweep started and the runs that needed them. */
   readonly #needed = new Map<NodeView, Needed>();
   sweeps = 0;
-  /** Blobs that went though they were whole. */
+  /** Number of intact blobs that were deleted. */
   removed = 0;
 
   constructor(report: Report) {
@@ -44,7 +45,8 @@ export class HousekeepingChecker implements Checker {
     this.removed += 1;
     if (pinnedOn(blobs).has(cid))
       this.#report('S32', `${node.name} removes ${cid}, which is pinned`);
-    // A cell knows nothing of the runs of another one.
+    // A cell does not know the runs of other cells, so this check applies only if there is one
+    // cell.
     const before = this.#needed.get(node)?.get(cid);
     if (this.#newest.size > 1 || before === undefined) return;
     const run = this.#neededOn(blobs)
@@ -54,7 +56,11 @@ export class HousekeepingChecker implements Checker {
       this.#report('S32', `${node.name} removes ${cid}, which run ${run} needs`);
   }
 
-  /** @param since wall ms: what was used later, or is of a run that ended later, may still be there. */
+  /**
+   * L11: reports blobs that should have been deleted.
+   * @param since Wall time in ms. Blobs used later, or belonging to a run that ended later, may
+   * remain.
+   */
   demandTidy({ name, blobs }: NodeView, since: number): void {
     const young = this.#neededOn(blobs, since);
     const pinned = pinnedOn(blobs);
@@ -64,7 +70,7 @@ export class HousekeepingChecker implements Checker {
     }
   }
 
-  /** @param since runs that ended later count as well. */
+  /** @param since Runs that ended at or after this wall time count as live. */
   #neededOn(shelf: BlobShelf, since = Infinity): Needed {
     const needed = new Map<Cid, string[]>();
     const add = (cid: Cid, run: string): void =>
@@ -82,14 +88,14 @@ export class HousekeepingChecker implements Checker {
   }
 }
 
-/** With the files of lists that are pinned. */
+/** Returns the pinned blobs, including the files of pinned trees. */
 function pinnedOn(shelf: BlobShelf): ReadonlySet<Cid> {
   const pinned = new Set(shelf.pins);
   for (const cid of shelf.pins) for (const file of listedIn(shelf, cid)) pinned.add(file);
   return pinned;
 }
 
-/** Nothing of a file that is no list. */
+/** Returns the files of a tree, or an empty list if the blob is not a tree. */
 function listedIn(shelf: BlobShelf, cid: Cid): Cid[] {
   const list = isWrong(shelf, cid) ? undefined : shelf.whole.get(cid);
   if (list === undefined) return [];

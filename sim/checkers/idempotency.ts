@@ -44,7 +44,7 @@ export class IdempotencyChecker implements Checker {
         this.#report('S51', `${module} is from before the upgrade, and gets the new key ${key}`);
       return;
     }
-    // The item of a list of files is not known here, and is other work when its file differs.
+    // For a `foreach` over files the item is unknown here, and a different file is different work.
     if (item?.value === null) return;
     const work = `${module} ${JSON.stringify(item?.value)}`;
     const before = this.#keyOfWork.get(work) ?? key;

@@ -65,7 +65,10 @@ export class Checkers {
   readonly timing: TimingChecker;
   readonly merges: MergeChecker;
   readonly tables: TableChecker;
-  /** Who wants to be called at each moment: most moments come often, and interest few. */
+  /**
+   * The checkers that implement each hook. Precomputed because most hooks fire often and few
+   * checkers use them.
+   */
   #calls: Calls;
   readonly #all: Checker[];
   readonly #nodeOf: (id: NodeId) => NodeView | undefined;
@@ -99,7 +102,7 @@ export class Checkers {
     this.room = new RoomChecker(report);
     this.states = new StateChecker(report);
     this.disks = new SyncChecker(report, this.logs, nodeOf);
-    // Elections first: who leads is known before what the leader commits is judged.
+    // Elections are checked first, so that the leader is known before its commits are checked.
     const reads = new ReadChecker(report, this.logs);
     this.stability = new StabilityChecker(report, this.logs);
     this.timing = new TimingChecker(report, () => conditions.now());
@@ -138,7 +141,7 @@ export class Checkers {
     this.#calls = callsOf(this.#all);
   }
 
-  /** Looks on as the checkers do, after them. */
+  /** Adds an observer that receives the same hooks as the checkers, after them. */
   watch(watcher: Checker): void {
     this.#all.push(watcher);
     this.#calls = callsOf(this.#all);
@@ -189,7 +192,10 @@ export class Checkers {
     for (const checker of this.#calls.raftSent) checker.raftSent(node, envelope);
   }
 
-  /** A fault took what this member had synced: what its disk shows from now on proves nothing against the node. */
+  /**
+   * Records that a fault destroyed this member's synced data, so that the checkers do not blame the
+   * node for it.
+   */
   diskLost(cell: CellId, member: MemberId, held: (index: LogIndex, term: Term) => boolean): void {
     this.elections.diskLost(cell, member);
     this.disks.diskLost(cell, member, held);

@@ -1,6 +1,7 @@
 /**
- * S37: nobody gives up a log with accepted runs unless another disk has all of them. A node whose cell was merged keeps its log
- * until its disk holds the import, or until it has been a worker without a log for a minute.
+ * S37: no node discards a log with accepted runs unless another disk has all of them. A node whose
+ * cell was merged keeps its log until its disk holds the import, or until it has been a worker
+ * without a log for a minute.
  */
 import { findRun } from '../../src/core/cell/state/accessors.ts';
 import { Hasher } from '../../src/core/lib/hash.ts';
@@ -11,13 +12,16 @@ import type { Applied, Checker, NodeView, Report } from './checker.ts';
 
 export class KeepingChecker implements Checker {
   readonly #report: Report;
-  /** Place of the newest accepted Submit of each cell: whoever has it has all before it. */
+  /**
+   * Position of the newest accepted Submit in each cell. A log that has it also has all earlier
+   * ones.
+   */
   readonly #newest = new Map<CellId, { readonly index: LogIndex; readonly term: Term }>();
-  /** Runs that were accepted in each cell and not forgotten. */
+  /** The accepted runs of each cell that have not been deleted. */
   readonly #runs = new Map<CellId, Set<RunId>>();
-  /** Cells that have closed or are about to, when another one had all of their runs. */
+  /** Closed or closing cells whose runs had all been imported by another cell. */
   readonly #taken = new Set<CellId>();
-  /** Whose log each disk holds, also when its files do not say so any more. */
+  /** The cell whose log each disk holds, even if the files no longer show it. */
   readonly #cells = new Map<NodeView, CellId>();
   /** The newest entry by which each cell was imported, by the importing cell. */
   readonly #imports = new Map<
@@ -56,7 +60,8 @@ export class KeepingChecker implements Checker {
       const imports = this.#imports.get(cell) ?? new Map();
       this.#imports.set(cell, imports.set(command.cell, { index, term }));
     }
-    // From `move` on nothing is accepted; whoever has all may be down by the time of `close`.
+    // A cell accepts no runs after `move`. Record the import now, because the importing node may be
+    // down by the time of `close`.
     if (command?.type === 'adopt' && this.#hasTaken(node, command.cell))
       this.#taken.add(command.cell);
     const isMoving = command?.type === 'close' || command?.type === 'move';
@@ -71,13 +76,16 @@ export class KeepingChecker implements Checker {
     if (events.some(({ type }) => type === 'runSubmitted')) this.#newest.set(cell, { index, term });
   }
 
-  /** A chunk that enters the log a second time imports nothing that the first copy did not. */
+  /**
+   * Whether this merge chunk is new. A chunk that enters the log twice imports nothing the second
+   * time.
+   */
   #isNewChunk(cell: CellId, bytes: Uint8Array): boolean {
     const before = this.#chunks.size;
     return this.#chunks.add(new Hasher().text(cell).bytes(bytes).hex()).size > before;
   }
 
-  /** Its disk holds what that of `source` does, or nothing. */
+  /** Records that the node's disk is now a copy of the disk of `source`, or empty. */
   diskReplaced(node: NodeView, source: NodeView | undefined): void {
     this.#previous.delete(node);
     const cell = source && this.#cells.get(source);
@@ -85,7 +93,10 @@ export class KeepingChecker implements Checker {
     else this.#cells.set(node, cell);
   }
 
-  /** Its disk holds a log with accepted runs of this cell, though it may be damaged, or the copy of another disk. */
+  /**
+   * Whether the node's disk holds a log with accepted runs of this cell, even a damaged or cloned
+   * one.
+   */
   keeps(node: NodeView, cell: CellId): boolean {
     const cells = [this.#cells.get(node), this.#previous.get(node)?.cell];
     return cells.includes(cell) && this.#newest.has(cell);
@@ -96,13 +107,13 @@ export class KeepingChecker implements Checker {
     this.#merged.delete(node);
   }
 
-  /** The node keeps its log as the previous one. */
+  /** Called when the node sets its log aside as the previous log. */
   settingAside(node: NodeView): void {
     this.#merged.delete(node);
     this.#previous.set(node, { cell: this.#cells.get(node) ?? '', since: this.#now() });
   }
 
-  /** The node removes its previous log. */
+  /** Called when the node deletes its previous log. */
   releasing(node: NodeView): void {
     const previous = this.#previous.get(node);
     this.#previous.delete(node);
@@ -130,7 +141,8 @@ export class KeepingChecker implements Checker {
       const isSameLog = log.cell === cell || this.#ancestors.get(log.cell)?.includes(cell) === true;
       return other !== node && isSameLog && log.holds(index, term);
     };
-    // The partial log of a joining node may be of a cell whose members have all continued under new names.
+    // A joining node's partial log may belong to a cell whose members have all moved on to
+    // successor cells.
     const isPartial = (this.#previous.get(node)?.cell ?? cell) !== cell;
     const isContinued = isPartial && this.#continued.has(cell);
     if (
@@ -150,7 +162,7 @@ export class KeepingChecker implements Checker {
     return [...this.#cells.keys()].some((node) => this.#hasTaken(node, cell));
   }
 
-  /** It is in another cell, which has taken over all runs of this one. */
+  /** Whether the node is in a different cell that has imported all runs of `cell`. */
   #hasTaken({ replica }: NodeView, cell: CellId): boolean {
     if (replica === undefined || replica.cell === cell) return false;
     const { state } = replica;

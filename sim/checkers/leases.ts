@@ -1,11 +1,11 @@
 /**
- * S25: planner leases of two leaders of one cell do not overlap, while clocks and voters keep to what the lease counts on.
- * A lease is advice (the log decides who wins), so an overlap costs refused claims, not truth: what the condition does not
- * cover is counted. Not covered are
+ * S25: the planner leases of two leaders of one cell do not overlap. The lease is only an
+ * optimisation (the log decides), so an overlap causes rejected claims but no inconsistency.
+ * Overlaps are counted instead of reported when an assumption of the lease is broken:
  *
- * - clocks that differ by more than the lease allows for, and machines that slept (`clocks.ts`),
- * - the fast path: voters forget a leader whose process they found gone,
- * - a voter that started within the last E: it does not remember whom it heard before.
+ * - Clocks drift more than the lease allows, or a machine was suspended (`clocks.ts`).
+ * - The fast path was used: voters drop a leader whose process they found dead.
+ * - A voter started within the last election timeout and does not remember its previous leader.
  */
 import type { NodeId, Term } from '../../src/core/lib/ids.ts';
 import type { RaftEnvelope } from '../../src/protocol/raft-codec.ts';
@@ -15,14 +15,14 @@ import type { Conditions } from './clocks.ts';
 export class LeaseChecker implements Checker {
   readonly #report: Report;
   readonly #conditions: Conditions;
-  /** Who leads by its own word. */
+  /** The nodes that consider themselves leader. */
   readonly #leaders = new Map<NodeId, NodeView>();
-  /** Terms that were campaigned for because the leader's process was found gone. */
+  /** Campaigns that started because the leader's process was found dead, as cell, node and term. */
   readonly #lostLeader = new Set<string>();
-  /** When the present incarnation of a node was seen first. */
+  /** When the current process of each node was first seen. */
   readonly #boots = new Map<NodeId, { readonly boot: number; readonly at: number }>();
   readonly #judged = new Set<string>();
-  /** Overlaps that the condition does not cover. */
+  /** Number of overlaps tolerated because an assumption of the lease was broken. */
   excused = 0;
 
   constructor(report: Report, conditions: Conditions) {

@@ -1,6 +1,7 @@
 /**
- * S36: no node is given what its version cannot read, neither a message nor, as a member, the log; what the log of a cell
- * may hold only grows. A version of level 0 reads a message if it would have written the same bytes.
+ * S36: no node receives a message or log entry that its version cannot read, and a cell's feature
+ * level only increases. A message counts as readable at level 0 if level 0 would encode it to the
+ * same bytes.
  */
 import type { CellId, NodeId } from '../../src/core/lib/ids.ts';
 import { nodeOfMember } from '../../src/core/lib/ids.ts';
@@ -16,9 +17,9 @@ import { decodeWork, encodeWork } from '../../src/protocol/work-codec.ts';
 import { specAtLevel } from '../../src/records/run.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';
 
-/** Commands that came after the first release, with the level that they came with. */
+/** Commands added after the first release, with the level that introduced them. */
 const COMMAND_LEVELS: Partial<Readonly<Record<Command['type'], number>>> = { level: 1 };
-/** Format of the snapshots that level 0 reads. */
+/** The snapshot format that level 0 reads. */
 const FIRST_FORMAT = 9;
 
 export class LevelChecker implements Checker {
@@ -56,7 +57,10 @@ export class LevelChecker implements Checker {
   }
 }
 
-/** @returns what a version of level 0 would refuse it for. */
+/**
+ * Describes the part of the message that level 0 would reject, or returns undefined if it is
+ * readable.
+ */
 function unreadable(channel: Channel, bytes: Uint8Array): string | undefined {
   switch (channel) {
     case 'work': {
@@ -88,7 +92,8 @@ function unreadable(channel: Channel, bytes: Uint8Array): string | undefined {
       if (!equal(encodeBulk(message), bytes)) return `a ${message.type} message`;
       if (message.type !== 'snapshot' || message.offset > 0) return undefined;
       const header = message.bytes.subarray(0, message.sections[0]);
-      // One that goes on in the next message is long because of what is in it, and begins like any other.
+      // A header that continues in the next message cannot be decoded here. Only its content makes
+      // it long; it starts like any other.
       if (header.length < message.sections[0]!) return undefined;
       const [format] = decodePlain(header) as readonly unknown[];
       return format === FIRST_FORMAT ? undefined : `a snapshot of format ${String(format)}`;

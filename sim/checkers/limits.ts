@@ -1,6 +1,7 @@
 /**
- * S26: whatever grows with load, with silence or with time has a bound. Looks at the memory of the Raft core after every
- * step of a leader (a stalled follower must not grow it) and at the tables of the state now and then.
+ * S26: everything that grows with load, unresponsive peers or time is bounded. The Raft core's
+ * buffers are checked after every step of a leader (a stalled follower must not grow them), and the
+ * state's tables periodically.
  */
 import * as cell from '../../src/core/cell/spec/limits.ts';
 import type { CellState } from '../../src/core/cell/state/state.ts';
@@ -8,10 +9,12 @@ import * as raft from '../../src/core/raft/limits.ts';
 import type { RaftLoad } from '../../src/core/raft/types.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';
 
-/** Every so many entries the tables of the state are counted. */
+/** The state's tables are measured once per this many entries. */
 const TABLES_EVERY = 32;
 
-/** One Append may begin below the bound in bytes and end above it; so may one batch of proposals. */
+/**
+ * An Append or a batch of proposals may start below a byte limit and end above it, hence the slack.
+ */
 const loadMax: Readonly<Record<keyof RaftLoad, number>> = {
   uncommittedBytes: 2 * raft.UNCOMMITTED_BYTES_MAX,
   inflightAppends: raft.INFLIGHT_APPENDS_MAX,
@@ -19,7 +22,7 @@ const loadMax: Readonly<Record<keyof RaftLoad, number>> = {
   reads: raft.READS_PENDING_MAX,
   heldPreVotes: raft.HELD_PRE_VOTES_MAX,
   brokenLinks: raft.BROKEN_LINKS_MAX,
-  // The longer one, which a follower may need that answers and is behind.
+  // The extended tail, which the leader keeps for a follower that responds but is behind.
   tailEntries: raft.COMPACTED_TAIL_ENTRIES_MAX * raft.CATCH_UP_TAIL_FACTOR,
 };
 
@@ -35,7 +38,10 @@ type Table =
   | 'unfinished bytes'
   | 'learned pipelines';
 
-/** The key of a live run stays in the table although it is full; a Retire comes some seconds after a run too many. */
+/**
+ * Some limits have slack: a live run's request key stays in a full table, and a Retire follows an
+ * excess run only after some seconds.
+ */
 const tableMax: Readonly<Record<Table, number>> = {
   sessions: cell.SESSIONS_MAX,
   requests: cell.REQUEST_KEYS_MAX + cell.LIVE_RUNS_MAX,
@@ -51,7 +57,7 @@ const tableMax: Readonly<Record<Table, number>> = {
 
 export class LimitChecker implements Checker {
   readonly #report: Report;
-  /** Largest value of each kind seen, for the figures. */
+  /** The largest value seen of each kind, for the statistics. */
   readonly highest = new Map<string, number>();
 
   constructor(report: Report) {

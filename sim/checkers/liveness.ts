@@ -1,6 +1,7 @@
 /**
- * After the last fault, with a healthy majority core: L1, L2, L3, L4, L6 and L9. Each bound is the page's own plus what the
- * network needs to notice and to dial again.
+ * Checks liveness (L1, L2, L3, L4, L6, L9) after the last fault, with a healthy majority called the
+ * core. Each bound is the one in docs/internals/invariants.md plus the time needed to detect broken
+ * connections and redial.
  */
 import { isRunFinal } from '../../src/core/cell/state/state.ts';
 import { nodeOfMember, type MemberId, type SessionId } from '../../src/core/lib/ids.ts';
@@ -10,11 +11,11 @@ import type { Core } from '../runner/core-heal.ts';
 import type { SimNode } from '../sim-node.ts';
 import type { Workload } from '../workload/workload.ts';
 
-/** For everything that was accepted to end, however much had piled up. */
+/** Time allowed for all accepted runs to end, however large the backlog. */
 const ALL_DONE_MS = 900_000;
-/** From the end of the last run until every worker has been told and has stopped. */
+/** Time allowed from the end of the last run until every worker has stopped its executions. */
 const IDLE_MS = 20_000;
-/** Without any module coming nearer to its end: longer than any execution, retry or expiry of a session. */
+/** Time allowed without progress. It exceeds any execution, retry delay or session expiry. */
 const STANDSTILL_MS = 45_000;
 const VOTERS_RETURN_MS = 30_000;
 const DEAD_VOTER_MS = 60_000;
@@ -24,13 +25,20 @@ export class LivenessChecker {
   readonly #cluster: Cluster;
   readonly #core: Core;
   readonly #workload: Workload;
-  /** The core, and who is slow: a bad leader and a bad voter, but nobody can say that it is dead. */
+  /**
+   * The core plus the slow nodes, which are poor leaders and voters but cannot be declared dead.
+   */
   readonly #alive: readonly SimNode[];
-  /** The bounds are counted on the clocks of the core; the slowest of them sets the pace. */
+  /**
+   * Factor by which the bounds are stretched, since they are measured on the slowest clock in the
+   * core.
+   */
   readonly #pace: number;
-  /** L1 was judged: a leader of the core stayed, and no change of members explains anything else. */
+  /**
+   * Whether the second half of L1 was checked with a leader in the core and no membership change.
+   */
   #stayed = false;
-  /** Until every side of a healed link has noticed and dialled again. */
+  /** Time until both sides of a healed link have noticed and redialled. */
   readonly #settleMs: number;
 
   constructor(cluster: Cluster, core: Core, workload: Workload) {
@@ -46,7 +54,10 @@ export class LivenessChecker {
     this.#settleMs = dialTimeoutMs + 1.5 * dialBackoffMaxMs + 40 * (delayMinMs + delayJitterMs);
   }
 
-  /** Runs the cluster until all is well, or reports what is not. @returns virtual ms that it took. */
+  /**
+   * Runs the cluster until all liveness conditions hold, or reports a violation.
+   * @returns The virtual ms taken.
+   */
   check(): number {
     const { kernel } = this.#cluster;
     const start = kernel.now;
@@ -69,7 +80,10 @@ export class LivenessChecker {
     return leader?.replica?.cell === this.#core.cell ? leader : undefined;
   }
 
-  /** L1, first half: a leader that has committed its Noop and that a majority answers, within 3E + 1 s. */
+  /**
+   * L1, first half: within three election timeouts plus 1 s, a leader has committed its Noop and is
+   * in contact with a quorum.
+   */
   #leaderAppears(): boolean {
     const bound = this.#settleMs + this.#pace * (3 * this.#cluster.init.timing.electionMs + 1000);
     const done = (): boolean => this.leader()?.replica?.mayPlan() === true;
@@ -79,7 +93,10 @@ export class LivenessChecker {
     );
   }
 
-  /** L3: claims of dead sessions go to others within 1.5 TTL + 3E. */
+  /**
+   * L3: claims of dead sessions are reassigned within 1.5 session TTLs plus three election
+   * timeouts.
+   */
   #deadSessionsEnd(): boolean {
     const { sessionTtlMs, electionMs } = this.#cluster.init.timing;
     const bound = this.#settleMs + this.#pace * (1.5 * sessionTtlMs + 3 * electionMs);
@@ -102,8 +119,9 @@ export class LivenessChecker {
   }
 
   /**
-   * L1, second half: it stays leader for 10E. Handing over by its own will is no loss, and a slow node promises nothing:
-   * then it is asked once more when the voters are back, which is more than half of the time.
+   * L1, second half: the leader keeps its role for ten election timeouts. A voluntary transfer does
+   * not count as a loss, and a slow leader has no guarantee. In those cases (over half of all
+   * checks) the check is repeated once the voters are restored.
    */
   #leaderStays(): boolean {
     const { electionMs } = this.#cluster.init.timing;
@@ -148,7 +166,7 @@ export class LivenessChecker {
     return true;
   }
 
-  /** Nobody executes on for a run that has ended. */
+  /** L2: no node keeps executing modules after all runs have ended. */
   #workersRest(): boolean {
     const busy = (): SimNode[] =>
       this.#core.nodes.filter((node) => node.incarnation?.executor.running().length !== 0);
@@ -164,8 +182,8 @@ export class LivenessChecker {
   }
 
   /**
-   * L4: within 30 s as many voters as the living members allow for, within 60 s no dead one among them. Most of that time
-   * has passed already while the runs ended.
+   * L4: within 30 s the cell has as many voters as its live members allow, and within 60 s no voter
+   * is dead. Most of that time has already passed while the runs ended.
    */
   #votersReturn(start: number): boolean {
     const { kernel } = this.#cluster;
@@ -190,7 +208,7 @@ export class LivenessChecker {
     );
   }
 
-  /** L9: a Submit to any living node is answered within 5 s. */
+  /** L9: a Submit to any live node is answered within 5 s. */
   #everybodyAnswers(): boolean {
     const asked = this.#core.nodes.map((node) => ({ node, answered: this.#workload.probe(node) }));
     const silent = (): SimNode[] =>
@@ -224,7 +242,10 @@ export class LivenessChecker {
     );
   }
 
-  /** Those of the core to whom the leader sends its log: in a large cluster others took the place of who was away. */
+  /**
+   * Returns the core nodes that receive the log. In a large cluster, nodes that were away may have
+   * been replaced.
+   */
   #members(): SimNode[] {
     const { voters = [], standbys = [] } = this.leader()?.replica?.config ?? {};
     const seats = new Set([...voters, ...standbys]);
@@ -239,7 +260,7 @@ export class LivenessChecker {
       .map((run) => run.shortId);
   }
 
-  /** Why the cluster is not done, in words. */
+  /** Describes the pending requests, runs and nodes, for a violation message. */
   pending(): string {
     const leader = this.leader();
     const lines = [

@@ -1,4 +1,4 @@
-/** Logs: S3. (S2, S4 and S7 are seen while the logs are followed, in logs.ts.) */
+/** Checks leader completeness (S3). S2, S4 and S7 are checked in logs.ts. */
 import type { CellId, NodeId, Term } from '../../src/core/lib/ids.ts';
 import type { Checker, NodeView, Report } from './checker.ts';
 import type { Logs } from './logs.ts';
@@ -6,7 +6,7 @@ import type { Logs } from './logs.ts';
 export class LogChecker implements Checker {
   readonly #report: Report;
   readonly #logs: Logs;
-  /** Leadership already judged, per node. */
+  /** The last leadership that was checked on each node. */
   readonly #judged = new Map<
     NodeId,
     { readonly cell: CellId; readonly term: Term; readonly boot: number }

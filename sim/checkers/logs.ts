@@ -1,6 +1,7 @@
 /**
- * Follows the log of every node and what is committed in every cell, in O(new entries): the common ground of the
- * checkers. Entries are immutable objects, so a log that changed is one whose objects differ, from the tail backwards.
+ * Tracks every node's log and every cell's committed entries in O(new entries), for use by all
+ * checkers. Entries are immutable, so a changed log is detected by comparing object identity from
+ * the tail backwards.
  */
 import { membersOf } from '../../src/core/raft/config.ts';
 import type { CellId, LogIndex, MemberId, NodeId, Term } from '../../src/core/lib/ids.ts';
@@ -11,20 +12,22 @@ import { EMPTY_PREFIX, extendPrefix } from './prefix.ts';
 export interface CommittedEntry {
   readonly entry: Entry;
   readonly prefix: number;
-  /** Term of the node on which the commit was first seen: the leader that counted, so never less than the entry's. */
+  /**
+   * Term of the leader on which the commit was first seen. It is never lower than the entry's term.
+   */
   readonly committedIn: Term;
-  /** The newest one at or before this entry. */
+  /** The newest configuration at or before this entry. */
   readonly config: Config;
 }
 
-/** Everything known of one cell. */
+/** The committed entries and log prefixes seen in one cell. */
 export class CellHistory {
   readonly cell: CellId;
-  /** Where it begins: behind the log of the cell that it was before, if there is one. */
+  /** Index after which this history starts: the end of the predecessor cell's log, or 0. */
   base = 0;
   /** `committed[i]` is the entry with index `base + i + 1`. */
   readonly committed: CommittedEntry[] = [];
-  /** Prefix hash by (index, term) of every entry that ever stood in any log (S2). */
+  /** Prefix hash of every entry that ever appeared in any log, by index and term (S2). */
   readonly prefixes = new Map<number, number>();
 
   constructor(cell: CellId) {
@@ -43,17 +46,17 @@ export class CellHistory {
     return index === 0 || index === this.base ? EMPTY_PREFIX : this.committedAt(index)?.prefix;
   }
 
-  /** Members that the newest committed configuration gives the log to. */
+  /** Returns the members of the newest committed configuration. */
   members(): MemberId[] {
     const config = this.committed.at(-1)?.config;
     return config === undefined ? [] : membersOf(config);
   }
 }
 
-/** One node's log in one cell, as far as it was seen. */
+/** The observed part of one node's log in one cell. */
 export class LogTrack {
   readonly cell: CellId;
-  /** A disk that is renewed while its node runs is another member, with another log. */
+  /** The member ID. A running node whose disk is reset becomes a new member with a new log. */
   readonly member: MemberId;
   readonly boot: number;
   /** Last index that is covered by a snapshot and not tracked entry by entry. */
@@ -102,7 +105,7 @@ export class LogTrack {
 }
 
 export interface LogListener {
-  /** An entry stands in this node's log that was not there at the last look. */
+  /** Called for each entry that is new in this node's log since the last step. */
   appended?(
     node: NodeView,
     replica: ReplicaView,
@@ -110,7 +113,7 @@ export interface LogListener {
     entry: Entry,
     history: CellHistory,
   ): void;
-  /** The first time that the commit of this entry is seen anywhere. */
+  /** Called the first time that any node commits this entry. */
   committed?(
     node: NodeView,
     replica: ReplicaView,
@@ -121,7 +124,7 @@ export interface LogListener {
 
 const INDEX_SHIFT = 2 ** 21;
 
-/** Exact for indexes below 2^32. */
+/** Packs an index and a term into one number. It is exact for indexes below 2^32. */
 function placeKey(index: LogIndex, term: Term): number {
   return index * INDEX_SHIFT + term;
 }
@@ -154,7 +157,7 @@ export class Logs {
     return this.#tracks.get(node);
   }
 
-  /** Takes in what changed. Called first of all checkers. */
+  /** Records the changes to the node's log. Called before the checkers. */
   stepped(node: NodeView): void {
     const { replica } = node;
     if (replica === undefined) return;
@@ -175,8 +178,8 @@ export class Logs {
     const current =
       known?.cell === replica.cell && known.member === replica.self && known.boot === node.boot;
     const basePrefix = history.prefixAt(snapshot.index);
-    // A log that was reset to a leader's snapshot starts anew behind it: what stood there before, not committed here, may
-    // have been something else.
+    // Tracking restarts after a log is reset to the leader's snapshot, because the uncommitted
+    // entries that it replaced may have differed.
     const reset =
       current &&
       snapshot.index > known.commitIndex &&
@@ -194,7 +197,7 @@ export class Logs {
     return track;
   }
 
-  /** @returns what is new. */
+  /** Updates the track to match the node's log and returns the new entries. */
   #follow(
     node: NodeView,
     replica: ReplicaView,
@@ -230,7 +233,7 @@ export class Logs {
 
   #append(node: NodeView, track: LogTrack, entry: Entry, history: CellHistory): void {
     const prefix = track.append(entry);
-    // S2: the same index and term mean the same entry and the same log before it.
+    // S2: entries with the same index and term are identical, and so are the logs before them.
     const key = placeKey(entry.index, entry.term);
     const known = history.prefixes.get(key);
     if (known === undefined) history.prefixes.set(key, prefix);
@@ -245,7 +248,7 @@ export class Logs {
     const { raft } = replica;
     const { commitIndex } = raft;
     if (commitIndex === track.commitIndex) return;
-    // S7: the commit index only rises, and never beyond the log.
+    // S7: the commit index never decreases and never exceeds the log.
     if (commitIndex < track.commitIndex)
       this.#report(
         'S7',
@@ -277,7 +280,7 @@ export class Logs {
       for (const listener of this.#listeners)
         listener.committed?.(node, replica, committed, history);
     }
-    // S4: whatever is committed anywhere is the same everywhere.
+    // S4: all nodes commit the same entries.
     const upTo = Math.min(commitIndex, history.commitIndex);
     const own = track.prefixAt(upTo);
     if (own !== undefined && own !== history.prefixAt(upTo))

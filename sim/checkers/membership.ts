@@ -1,4 +1,4 @@
-/** Configurations: S9 and S11. (S10 is judged in quorums.ts.) */
+/** Checks configuration changes (S9, S11). S10 is checked in quorums.ts. */
 import { membersOf } from '../../src/core/raft/config.ts';
 import {
   nodeOfMember,
@@ -15,7 +15,10 @@ import type { ElectionChecker } from './election.ts';
 import type { CellHistory, CommittedEntry, LogListener, Logs, LogTrack } from './logs.ts';
 
 const SIZES: readonly number[] = [1, 3, 5];
-/** Election timeouts within which a promotee had caught up, and a little for clocks that differ. */
+/**
+ * A promoted member must have been caught up within this many election timeouts, with slack for
+ * clock drift.
+ */
 const CAUGHT_UP_TIMEOUTS = 1.25;
 const COMMITS_KEPT = 1000;
 
@@ -24,10 +27,10 @@ export class MembershipChecker implements Checker, LogListener {
   readonly #elections: ElectionChecker;
   readonly #nodeOf: (id: NodeId) => NodeView | undefined;
   readonly #conditions: Conditions;
-  /** What was committed when, of the last while. */
+  /** Recent commit indexes of each cell, with the time at which they were reached. */
   readonly #commits = new Map<CellId, { readonly at: number; readonly index: LogIndex }[]>();
   readonly #removed = new Map<CellId, Set<MemberId>>();
-  /** Durable term and length of each member when its process last ended. */
+  /** Durable term and log length of each member when its process last ended. */
   readonly #atCrash = new Map<
     string,
     {
@@ -63,10 +66,11 @@ export class MembershipChecker implements Checker, LogListener {
     history: CellHistory,
   ): void {
     const { config } = entry;
-    // What is committed was judged when it was new; a node that restarts shows its old log again.
+    // Committed entries were checked when they were new. A restarted node presents its old log
+    // again.
     if (config === undefined || entry.kind !== 'config' || entry.index <= history.commitIndex)
       return;
-    // S9: at most one configuration in a log is not committed.
+    // S9: a log contains at most one uncommitted configuration.
     for (
       let index = Math.max(history.commitIndex, track.base) + 1;
       index < entry.index;
@@ -78,10 +82,12 @@ export class MembershipChecker implements Checker, LogListener {
           `${node.name} has two configurations that are not committed, ${index} and ${entry.index}`,
         );
     }
-    // S9: none before the Noop of its term. Only its proposer is asked, at the moment it appends.
+    // S9: no configuration precedes the Noop of its term. This is checked only on the proposer,
+    // when it appends.
     if (replica.raft.role !== 'leader' || replica.raft.term !== entry.term) return;
     this.#afterNoop(node, track, entry, history);
-    // Whoever applied a Close has left for the other cell, and its disk with it.
+    // A node that applied a Close has moved to the other cell, and its disk no longer holds this
+    // log.
     if (replica.state.closedFor === '') this.#promotees(node, config, history);
   }
 
@@ -102,7 +108,10 @@ export class MembershipChecker implements Checker, LogListener {
     );
   }
 
-  /** S9: nobody becomes a voter who did not hold, synced, what had been committed an election timeout before. */
+  /**
+   * S9: a member becomes a voter only if it has synced everything that was committed one election
+   * timeout earlier.
+   */
   #promotees(node: NodeView, config: Config, history: CellHistory): void {
     if (config.outgoing.length === 0) return;
     const { clocks, electionMs } = this.#conditions;
@@ -143,7 +152,7 @@ export class MembershipChecker implements Checker, LogListener {
     if (config === undefined) return;
     if (entry.kind === 'config') this.changes += 1;
     if (config.outgoing.length > 0) return;
-    // S9: committed simple voter sets have size 1, 3 or 5, and whoever proposed one is in it.
+    // S9: a committed non-joint configuration has 1, 3 or 5 voters, including its proposer.
     if (!SIZES.includes(config.voters.length))
       this.#report('S9', `configuration ${entry.index} has ${config.voters.length} voters`);
     const proposer = this.#elections.leaderOf(history.cell, entry.term);
@@ -152,7 +161,7 @@ export class MembershipChecker implements Checker, LogListener {
         'S9',
         `configuration ${entry.index} was proposed by ${proposer}, which is not in it`,
       );
-    // S11: whoever was removed never returns.
+    // S11: a removed member never returns.
     const removed = this.#removed.get(history.cell) ?? new Set();
     for (const member of membersOf(config))
       if (removed.has(member))
@@ -166,7 +175,10 @@ export class MembershipChecker implements Checker, LogListener {
     this.#removed.set(history.cell, new Set([...removed, ...config.removed]));
   }
 
-  /** S11: a member id never goes back in term or length: what was durable before the end is there after the start. */
+  /**
+   * S11: a member's durable term and log survive a restart. This records them for the comparison in
+   * `stepped`.
+   */
   crashed(node: NodeView): void {
     const { replica } = node;
     if (replica === undefined) return;
@@ -199,7 +211,7 @@ export class MembershipChecker implements Checker, LogListener {
       );
     const { lastIndex } = replica.raft;
     const lastTerm = replica.raft.entry(lastIndex)?.term ?? replica.raft.snapshot.term;
-    // A log gets shorter only where a later leader put something else.
+    // A log can get shorter only if a later leader overwrote its tail.
     if (
       lastTerm < before.lastTerm ||
       (lastTerm === before.lastTerm && lastIndex < before.lastIndex)

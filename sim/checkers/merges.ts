@@ -26,7 +26,9 @@ interface Successes {
 export class MergeChecker implements Checker {
   readonly #report: Report;
   readonly #runs = new Map<string, Successes>();
-  /** Modules whose files were lost, so that they had to run again: request key and name. */
+  /**
+   * Modules that had to run again because their files were lost, as request key and module name.
+   */
   readonly #remade = new Set<string>();
 
   constructor(report: Report) {
@@ -84,7 +86,7 @@ export class MergeChecker implements Checker {
     }
   }
 
-  /** @param state of the one cell that all others have merged into, when all runs have ended. */
+  /** @param state The state of the final merged cell after all runs have ended. */
   finish(state: CellState): void {
     for (const { runId, requestKey, hasSucceeded, modules } of this.#runs.values()) {
       const run = findRun(state, runId);

@@ -1,7 +1,7 @@
 /**
- * How runs stand beside each other: S28 (limits), S29 (pauses), S30 (max-parallel, of a run and of the items of a module) and S31 (barriers). Follows phases and
- * pauses by the events of entries that are applied for the first time, and executions by the ledger; waves are computed
- * here once more, in the slow way. That nobody starves is L2: in the end every module of every run has ended.
+ * Checks scheduling policies: S28 (limits), S29 (pauses), S30 (max-parallel of runs and of
+ * `foreach` items) and S31 (barriers). Phases and pauses come from entry events, executions from
+ * the ledger, and waves from an independent slow computation. Starvation is covered by L2.
  */
 import {
   isFinal,
@@ -27,21 +27,23 @@ interface FollowedRun {
   paused: boolean;
   spec: RunSpec | undefined;
   waves: readonly number[];
-  /** By module that is an item: whose. */
+  /** Index of the `foreach` module that each item belongs to, by item index. */
   readonly templates: Map<number, number>;
-  /** By module; who is not there waits. */
+  /** Phase of each module. A module without an entry is waiting. */
   readonly phases: Map<number, ModulePhase>;
   readonly fences: Map<number, Fence>;
-  /** By module that is hedged: the fence of the hedge. */
+  /** Fence of the hedge of each hedged module. */
   readonly hedged: Map<number, Fence>;
-  /** Claims that wait for copies of their files only: they count for nothing. */
+  /**
+   * Claims that only wait for their outputs to be replicated. They do not count against any limit.
+   */
   readonly free: Set<Fence>;
 }
 
 interface FollowedCell {
   queuePaused: boolean;
   readonly runs: Map<number, FollowedRun>;
-  /** Claims that hold each key. */
+  /** The claims that hold each limit key. */
   readonly holders: Map<string, Set<string>>;
 }
 
@@ -50,9 +52,9 @@ export class PolicyChecker implements Checker {
   readonly #conditions: Conditions;
   readonly #cells = new Map<CellId, FollowedCell>();
   readonly #nodes = new Set<NodeId>();
-  /** Claims that were held back by nothing but luck are not counted; these were judged. */
+  /** Number of claims that were checked against the policies. */
   judged = 0;
-  /** Executions over a limit that S28 excuses, for the reasons of S20. */
+  /** Number of executions over a limit that S28 tolerates, for the same reasons as S20. */
   crowdsExcused = 0;
 
   constructor(report: Report, ledger: Ledger, conditions: Conditions) {
@@ -61,7 +63,10 @@ export class PolicyChecker implements Checker {
     ledger.onCrowd = (limit, before, execution) => this.#crowd(limit, before, execution);
   }
 
-  /** S28, on the machines: as S20, while clocks keep to what leases count on. */
+  /**
+   * S28 for actual executions. Like S20, it holds only while the clocks meet the assumptions of
+   * leases.
+   */
   #crowd(
     { key, max }: Limit,
     before: readonly ExecutionRecord[],
@@ -158,12 +163,13 @@ export class PolicyChecker implements Checker {
     const before = run.phases.get(event.module);
     const module = spec?.modules[templateOf(run, event.module)];
     const same = event.phase === 'claimed' && event.fence === run.fences.get(event.module);
-    // Who goes on in a new session has never left its seat, whatever others that allow more have taken since.
+    // A claim that continues in a new session keeps its permit, even if modules with a higher limit
+    // took more since.
     const stays = same && before === 'claimed';
     if (!stays) run.free.delete(event.fence);
     if (module !== undefined && !stays) this.#leave(cell, module, event);
     if (event.phase === 'claimed' && spec !== undefined && module !== undefined) {
-      // A node that came back keeps its claim: pauses and parallelism stop new ones only.
+      // A node that reconnects keeps its claim. Pauses and max-parallel only block new claims.
       if (!same) this.#claimed(cell, run, spec, event);
       if (!stays) this.#hold(cell, module, event);
     }
@@ -179,7 +185,7 @@ export class PolicyChecker implements Checker {
     if (module !== undefined) this.#leave(cell, module, event);
   }
 
-  /** A hedge is a claim like any other, for pauses and parallelism. */
+  /** A hedge counts as an ordinary claim for pauses and max-parallel. */
   #hedge(
     cell: FollowedCell,
     { run: number, runId, module, on, fence }: Extract<CellEvent, { type: 'hedge' }>,
@@ -187,7 +193,7 @@ export class PolicyChecker implements Checker {
     const run = this.#run(cell, number);
     const before = run.hedged.get(module);
     if (!on) {
-      // The execution that is left is the claim.
+      // The remaining execution becomes the module's claim.
       if (before !== undefined && before !== fence) run.fences.set(module, before);
       run.hedged.delete(module);
       return;
@@ -200,7 +206,7 @@ export class PolicyChecker implements Checker {
         'S29',
         `${name} is claimed while ${run.paused ? 'its run' : 'the queue'} is paused`,
       );
-    // The first execution is one of them.
+    // The module's first execution also counts.
     const claimed = othersOf(run, module) + 1;
     const { parallelMax = 0 } = run.spec?.policy ?? {};
     if (parallelMax > 0 && claimed >= parallelMax)
@@ -211,7 +217,10 @@ export class PolicyChecker implements Checker {
     this.#ofItems(run, module, name, 1);
   }
 
-  /** S30: those of one module with `foreach` that are claimed beside this one. @param executions of this one before. */
+  /**
+   * S30: checks the max-parallel of a `foreach` module.
+   * @param executions How many executions this item already has.
+   */
   #ofItems(run: FollowedRun, module: number, name: string, executions: 0 | 1): void {
     const template = run.templates.get(module);
     const max =
@@ -252,7 +261,10 @@ export class PolicyChecker implements Checker {
       );
   }
 
-  /** S28, in the log: also one that came back does not get a seat that somebody else has. */
+  /**
+   * S28 for claims in the log. Even a reconnecting node cannot take a permit that another claim
+   * holds.
+   */
   #hold(cell: FollowedCell, module: ModuleSpec, event: ModuleEvent): void {
     for (const { key, max } of module.policy?.limits ?? []) {
       const holders = cell.holders.get(key) ?? new Set();
@@ -296,7 +308,7 @@ export class PolicyChecker implements Checker {
   }
 }
 
-/** Claims of other modules of a run that are executed, hedges among them. */
+/** Counts the running claims of the run's other modules, including hedges. */
 function othersOf(
   { phases, fences, hedged, free }: FollowedRun,
   own: number,
@@ -321,7 +333,10 @@ function nameOf({ run, module }: Pick<ModuleEvent, 'run' | 'module'>): string {
   return `${run}/${module}`;
 }
 
-/** One more than the highest wave of what a module needs. Needs may stand later in the file. */
+/**
+ * Computes each module's wave as one more than the highest wave of its dependencies, which may come
+ * later in the list.
+ */
 function slowWaves(modules: readonly Pick<ModuleSpec, 'needs'>[]): number[] {
   const waves = modules.map(() => 0);
   for (let round = 0; round < modules.length; round += 1) {

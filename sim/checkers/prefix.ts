@@ -1,11 +1,11 @@
-/** Identity of a whole log up to some index, as one number, so that prefixes are compared in O(1). */
+/** Hashes a log prefix to one number, so that prefixes can be compared in O(1). */
 import { Hasher } from '../../src/core/lib/hash.ts';
 import type { Entry } from '../../src/core/raft/types.ts';
 
-/** Of the empty log. */
+/** The prefix hash of the empty log. */
 export const EMPTY_PREFIX = 0;
 
-/** 53 bits of the hash over the prefix before and this entry. */
+/** Returns a 53-bit hash of the previous prefix and this entry. */
 export function extendPrefix(prefix: number, entry: Entry): number {
   const hasher = new Hasher()
     .number(prefix)

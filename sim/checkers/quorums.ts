@@ -1,6 +1,7 @@
 /**
- * S10 by brute force: all quorums of all configurations that any electable node could use meet pairwise. Looked at when
- * a configuration appears or leadership changes; a pair of configurations is judged once.
+ * S10 by brute force: any two quorums of any configurations that electable nodes could use
+ * intersect. The check runs when a configuration is appended or the leader changes, and results are
+ * cached per pair of configurations.
  */
 import { isVoter, votersOf } from '../../src/core/raft/config.ts';
 import {
@@ -26,9 +27,11 @@ export class QuorumChecker implements Checker, LogListener {
   readonly #nodes = new Map<NodeId, NodeView>();
   readonly #leading = new Map<NodeId, Term>();
   readonly #dirty = new Set<CellId>();
-  /** Quorums that do not meet, '' when all do, by the texts of both configurations. */
+  /**
+   * Cached result for each pair of configurations: a description of two disjoint quorums, or ''.
+   */
   readonly #verdicts = new Map<string, string>();
-  /** Pairs of configurations that were judged. */
+  /** Number of configuration pairs checked. */
   pairs = 0;
 
   constructor(report: Report, logs: Logs, nodeOf: (id: NodeId) => NodeView | undefined) {
@@ -75,7 +78,10 @@ export class QuorumChecker implements Checker, LogListener {
     }
   }
 
-  /** Could win an election now: enough of its own voters would find its log no older than theirs. */
+  /**
+   * Whether the node could win an election now, because its log is up to date for a quorum of its
+   * own voters.
+   */
   #electable(node: NodeView, raft: RaftView, cell: CellId): boolean {
     const { replica } = node;
     const { config } = raft;
@@ -93,7 +99,10 @@ export class QuorumChecker implements Checker, LogListener {
     );
   }
 
-  /** By the log alone: terms and leases only make it harder. A disk that is another member now grants nothing. */
+  /**
+   * Whether the member would grant a vote based on logs alone; terms and leases only make it
+   * stricter. A disk that now belongs to another member grants nothing.
+   */
   #grants(member: MemberId, cell: CellId, own: Place): boolean {
     const node = this.#nodeOf(nodeOfMember(member));
     if (node === undefined) return false;
@@ -132,7 +141,7 @@ function textOf({ voters, outgoing }: Config): string {
   return `${[...voters].sort().join()}/${[...outgoing].sort().join()}`;
 }
 
-/** Two quorums without a common member, in words; '' if there are none. */
+/** Describes two quorums without a common member, or returns '' if there are none. */
 function disjoint(a: Config, b: Config): string {
   const members = [...new Set([...votersOf(a), ...votersOf(b)])];
   const masksA = quorums(a, members);
@@ -147,7 +156,7 @@ function disjoint(a: Config, b: Config): string {
   return '';
 }
 
-/** Minimal sets that can elect and commit, as bit masks over `members`. */
+/** Returns the minimal quorums as bit masks over `members`. */
 function quorums({ voters, outgoing }: Config, members: readonly MemberId[]): number[] {
   const of = (half: readonly MemberId[]): number[] => {
     const bits = half.map((member) => 1 << members.indexOf(member));

@@ -1,6 +1,7 @@
 /**
- * Reads at their root: S23 asks whether what clients saw fits one order; here each confirmed read index is compared with
- * what was committed anywhere when the read was asked for. Whoever reads there can miss nothing that had happened before.
+ * Checks S23 at the Raft level: a confirmed read index is at least the commit index that any node
+ * had reached when the read was requested. The read therefore sees every earlier write.
+ * (sim/history checks S23 from the clients' side.)
  */
 import type { CellId, LogIndex, NodeId } from '../../src/core/lib/ids.ts';
 import type { Checker, NodeView, Report } from './checker.ts';
@@ -11,7 +12,7 @@ export class ReadChecker implements Checker {
   readonly #logs: Logs;
   readonly #asked = new Map<NodeId, Map<number, LogIndex>>();
   readonly #boots = new Map<NodeId, number>();
-  /** Reads that were confirmed. */
+  /** Number of confirmed reads. */
   confirmed = 0;
 
   constructor(report: Report, logs: Logs) {

@@ -12,7 +12,10 @@ import type { Core } from '../runner/core-heal.ts';
 import { isWrong } from '../workload/files.ts';
 import type { SimNode } from '../sim-node.ts';
 
-/** The grace after a loss, the longest delay between two copy rounds, and a few fetches that fail. */
+/**
+ * Time allowed for repair: the grace period after a loss, the longest delay between two copy
+ * rounds, and a few failed fetches.
+ */
 const REPAIRED_MS = 120_000;
 const STEP_MS = 500;
 
@@ -22,9 +25,9 @@ interface Retained {
   readonly owner: string;
 }
 
-/** Runs the cluster until everything has two copies, or reports what has not. */
+/** Runs the cluster until every retained file has two copies, or reports one that does not. */
 export function demandRepair(cluster: Cluster, core: Pick<Core, 'nodes' | 'broken'>): void {
-  // With a short retention, files expire before a repair could be demanded.
+  // With a short retention, files expire before the repair deadline.
   if (cluster.violation !== undefined || cluster.init.blobRetentionMs !== undefined) return;
   if (core.nodes.length < 2) return;
   const slow = [...core.broken].filter(([, how]) => how === 'slow').map(([node]) => node);

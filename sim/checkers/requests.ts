@@ -1,4 +1,4 @@
-/** Requests: S21, and that what a client was told stays true. */
+/** Checks request deduplication (S21) and that acknowledged runs are never lost. */
 import { findRun } from '../../src/core/cell/state/accessors.ts';
 import { hasGivenWay } from '../../src/core/cell/rules/duplicate-runs.ts';
 import type { RunId } from '../../src/core/lib/ids.ts';
@@ -7,7 +7,7 @@ import type { Applied, Checker, NodeView, Report } from './checker.ts';
 export class RequestChecker implements Checker {
   readonly #report: Report;
   readonly #runs = new Map<string, RunId>();
-  /** Runs that clients were told of, by request key. */
+  /** The run ID that clients received for each request key. */
   readonly promised = new Map<string, RunId>();
 
   constructor(report: Report) {
@@ -17,7 +17,7 @@ export class RequestChecker implements Checker {
   applied({ node, cell, command, reply, first, events }: Applied): void {
     if (first && command?.type === 'adopt') this.#adopted(node, cell, events);
     if (!first || command?.type !== 'submit' || reply?.type !== 'run') return;
-    // S21: one request key, one run.
+    // S21: a request key creates only one run.
     const key = `${cell} ${command.requestKey}`;
     const before = this.#runs.get(key);
     if (before !== undefined && before !== reply.runId)
@@ -25,7 +25,7 @@ export class RequestChecker implements Checker {
         'S21',
         `request ${command.requestKey} made run ${reply.runId} after it had made ${before}`,
       );
-    // A cell also knows what others were asked that it took in, or that it was before.
+    // A cell also knows the request keys of cells that it imported or succeeded.
     const { former, homes } = node.replica?.state.kin ?? {};
     const isFromElsewhere =
       before === undefined && reply.duplicate && (former?.length ?? 0) + (homes?.size ?? 0) > 0;
@@ -37,7 +37,9 @@ export class RequestChecker implements Checker {
     this.#runs.set(key, reply.runId);
   }
 
-  /** The key of a run that was cancelled as a twin leads to the run that goes on, when that one comes. */
+  /**
+   * After an import, the key of a run that was cancelled as a duplicate maps to the surviving run.
+   */
   #adopted({ replica }: NodeView, cell: string, events: Applied['events']): void {
     for (const event of events) {
       const run = event.type === 'runAdopted' ? replica?.state.runs.get(event.run) : undefined;
@@ -50,7 +52,10 @@ export class RequestChecker implements Checker {
     }
   }
 
-  /** A client got its answer. Two cells may each make a run of a request; they are linked when the cells meet (PROTOCOL §5). */
+  /**
+   * Records a reply to a client. Two cells may each create a run for one request; the runs are
+   * linked when the cells merge (see docs/internals/merges.md).
+   */
   answered(requestKey: string, runId: RunId): void {
     const before = this.promised.get(requestKey);
     if (before !== undefined && before !== runId && cellOf(before) === cellOf(runId))
@@ -61,7 +66,10 @@ export class RequestChecker implements Checker {
     this.promised.set(requestKey, runId);
   }
 
-  /** At the end: nothing acknowledged is lost. A run belongs to the cell that its id names, and to no other. */
+  /**
+   * Final check that no acknowledged run is lost. Each run is looked up only in the cell named in
+   * its ID.
+   */
   finish(nodes: readonly NodeView[]): void {
     for (const { replica, name } of nodes) {
       if (replica === undefined) continue;
@@ -78,7 +86,7 @@ export class RequestChecker implements Checker {
   }
 }
 
-/** A run id ends in its cell's. */
+/** Returns the cell ID, which is the suffix of a run ID. */
 function cellOf(runId: RunId): string {
   return runId.slice(runId.indexOf('-') + 1);
 }

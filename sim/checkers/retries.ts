@@ -1,6 +1,7 @@
 /**
- * S38: a module is not tried again on a node where it did not succeed while another one that fits is idle. Looked at when the
- * leader plans, with what it knows in that moment: later the other node may be back, or taken.
+ * S38: a module is not retried on a node where it failed while another suitable node is idle. This
+ * is checked at planning time, against the leader's view at that moment, since the other node's
+ * availability may change later.
  */
 import { nodeProblem } from '../../src/core/cell/state/node-capacity.ts';
 import type { ClaimItem } from '../../src/core/cell/spec/types.ts';
@@ -8,15 +9,15 @@ import type { SessionId } from '../../src/core/lib/ids.ts';
 import type { PlannableSession } from '../../src/core/plan/planner.ts';
 import type { Checker, NodeView, Report } from './checker.ts';
 
-/** A claim may be on its way into the log for so long, virtual ms: the state does not show it yet. */
+/** Maximum virtual ms for which a proposed claim may not yet be visible in the state. */
 const UNAPPLIED_MS_MAX = 10_000;
 
 export class RetryChecker implements Checker {
   readonly #report: Report;
   readonly #now: () => number;
-  /** When something was planned for each session last. */
+  /** When a claim was last planned for each session. */
   readonly #planned = new Map<SessionId, number>();
-  /** Retries that were judged. */
+  /** Number of retries checked. */
   judged = 0;
 
   constructor(report: Report, now: () => number) {
@@ -36,7 +37,7 @@ export class RetryChecker implements Checker {
     for (const { run, module: index, session } of claims) {
       const module = state.runs.get(run)?.modules[index];
       const chosen = state.sessions.get(session);
-      // A second copy is claimed beside the first one, which has its own node.
+      // A hedge is not a retry: it runs beside the first execution, on a different node.
       if (module === undefined || chosen === undefined || module.phase !== 'ready') continue;
       const failedOn = new Set(
         module.executions

@@ -1,7 +1,8 @@
 /**
- * The end of a seed whose cluster has parted. All is healed, and then: L12, merges end and leave one cell that waits for no other
- * one; all that is asked of any healthy cell; S44, every run that a client was told of is there once, and ended as its clients
- * wanted.
+ * The final phase of a `--parting` seed. It heals everything and then checks:
+ * - L12: all merges finish and leave one cell that waits for no other cell.
+ * - The liveness conditions of any healthy cell.
+ * - S44: every acknowledged run exists exactly once and was cancelled only if a client requested it.
  */
 import { findRun } from '../../src/core/cell/state/accessors.ts';
 import type { CellState, RunRecord } from '../../src/core/cell/state/state.ts';
@@ -14,21 +15,27 @@ import type { Workload } from '../workload/workload.ts';
 import { LivenessChecker } from './liveness.ts';
 import { demandRepair } from './repair.ts';
 
-/** Each machine may be a cell, and a cell that nobody leads takes 15 s to go on before it can move. */
+/**
+ * Time allowed for all merges. Each node may be its own cell, and a leaderless cell needs 15 s to
+ * take over before it can merge.
+ */
 const ONE_CELL_MS = 120_000;
-/** For the last events to reach whoever waits for them. */
+/** Time allowed for the last events to reach waiting clients. */
 const TOLD_MS = 10_000;
 
-/** @returns virtual ms that it took. */
+/**
+ * Heals the cluster and runs the final checks.
+ * @returns The virtual ms taken.
+ */
 export function reunite(cluster: Cluster, workload: Workload): number {
   const { kernel, nodes } = cluster;
   const start = kernel.now;
   cluster.line('world', 'healed: everything');
   cluster.network.healAll();
   healNodes(cluster, nodes);
-  // A leader that was paused has to notice that first.
+  // A leader that was paused first needs time to notice that it was deposed.
   cluster.run(cluster.init.timing.electionMs);
-  // One may be about to go on by itself, or in the middle of it.
+  // Also wait for nodes that are about to take over or are in the middle of a takeover.
   const isOne = (): boolean =>
     isFormed(cluster, nodes) &&
     cluster.leader()?.replica?.state.kin.rivals.size === 0 &&
@@ -72,7 +79,10 @@ function lookForRuns(cluster: Cluster, state: CellState, workload: Workload): vo
   }
 }
 
-/** Follows the runs for whose sake it was cancelled. */
+/**
+ * Whether following the chain of "cancelled as a duplicate of" references from this run leads to a
+ * cycle.
+ */
 function gaveWayToItself(state: CellState, run: RunRecord): boolean {
   const seen = new Set<RunRecord>();
   for (let at: RunRecord | undefined = run; at !== undefined && beginsAs(at.reason, 'duplicate');) {

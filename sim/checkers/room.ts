@@ -1,13 +1,14 @@
 /**
- * S33: what a node has reserved is what its claims hold that are executed, neither less (then more is given to it than it
- * has) nor more (then a slot stands idle for ever). Those that wait for copies of their files hold nothing.
+ * S33: a node's reserved resources equal the sum over its running claims. Reserving less would
+ * overcommit the node, and reserving more would leave a slot idle forever. Claims that only wait
+ * for output replication reserve nothing.
  */
 import type { CellState, SessionRecord } from '../../src/core/cell/state/state.ts';
 import type { Applied, Checker, Report } from './checker.ts';
 
 export class RoomChecker implements Checker {
   readonly #report: Report;
-  /** Claims that gave back their room while files were copied. */
+  /** Number of claims that released their resources while their outputs were replicated. */
   freed = 0;
 
   constructor(report: Report) {

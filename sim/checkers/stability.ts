@@ -1,6 +1,7 @@
 /**
- * What must not happen although nothing forbids it: L8, an election or a change of members in a quiet healthy cluster, and
- * L10, an election because one link broke. Both are asked for a time, by whoever knows that the cluster is in that state.
+ * Checks for disruptions that are safe but unnecessary. L8: a quiet, healthy cluster has no
+ * election or membership change. L10: one broken link causes no election. A scenario enables these
+ * checks while the cluster is in such a state.
  */
 import type { CellId, Term } from '../../src/core/lib/ids.ts';
 import type { Entry } from '../../src/core/raft/types.ts';
@@ -10,7 +11,7 @@ import type { LogListener, Logs } from './logs.ts';
 interface Watch {
   readonly invariant: 'L8' | 'L10';
   readonly why: string;
-  /** At the beginning, by cell. */
+  /** The term of each cell when the check started. */
   readonly terms: Map<CellId, Term>;
 }
 
@@ -23,7 +24,10 @@ export class StabilityChecker implements Checker, LogListener {
     logs.listen(this);
   }
 
-  /** From now on this is demanded. @param nodes all of them, for the terms that they are in. */
+  /**
+   * Starts checking the invariant.
+   * @param nodes All nodes, to record their current terms.
+   */
   demand(invariant: 'L8' | 'L10', why: string, nodes: readonly NodeView[]): void {
     const terms = new Map<CellId, Term>();
     for (const { replica } of nodes)
@@ -32,7 +36,7 @@ export class StabilityChecker implements Checker, LogListener {
     this.#watch = { invariant, why, terms };
   }
 
-  /** The cluster is not in that state any more. */
+  /** Stops checking, because the cluster is no longer in the required state. */
   release(): void {
     this.#watch = undefined;
   }

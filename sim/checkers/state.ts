@@ -1,9 +1,15 @@
-/** States: S15, the same prefix gives the same state on every replica, also by way of snapshots. */
+/**
+ * S15: the same log prefix produces the same state on every replica, including replicas restored
+ * from snapshots.
+ */
 import { stateHash } from '../../src/core/cell/snapshot/snapshot.ts';
 import type { CellId, LogIndex } from '../../src/core/lib/ids.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';
 
-/** Every so many entries the state is hashed: it costs much more than all other checks together. */
+/**
+ * The state is hashed only once per this many entries, because hashing costs more than all other
+ * checks together.
+ */
 const HASH_EVERY = 256;
 
 export class StateChecker implements Checker {
@@ -18,7 +24,10 @@ export class StateChecker implements Checker {
     if (entry.index % HASH_EVERY === 0) this.#compare(node, cell, entry.index);
   }
 
-  /** At the end, and whenever nodes stand still: replicas at the same index are equal. */
+  /**
+   * Checks that replicas at the same index have equal states. Called at the end and whenever the
+   * nodes are idle.
+   */
   compareAll(nodes: readonly NodeView[]): void {
     for (const node of nodes)
       if (node.replica !== undefined)

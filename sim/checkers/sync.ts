@@ -1,5 +1,6 @@
 /**
- * What is promised is on disk: S5 and S8, judged against what a power cut at this very moment would leave.
+ * Checks that acknowledged data is durable (S5, S8), against what would survive a power loss at
+ * that moment.
  */
 import type { CellId, LogIndex, MemberId, NodeId, Term } from '../../src/core/lib/ids.ts';
 import { nodeOfMember } from '../../src/core/lib/ids.ts';
@@ -13,7 +14,10 @@ export class SyncChecker implements Checker, LogListener {
   readonly #logs: Logs;
   readonly #nodeOf: (id: NodeId) => NodeView | undefined;
   readonly #held = new Map<string, LogIndex>();
-  /** What was on the disks that a fault damaged: a member may have answered for it just before. */
+  /**
+   * The former contents of disks that a fault damaged. A member may have acknowledged them just
+   * before.
+   */
   readonly #lost = new Map<string, (index: LogIndex, term: Term) => boolean>();
 
   constructor(report: Report, logs: Logs, nodeOf: (id: NodeId) => NodeView | undefined) {
@@ -24,8 +28,9 @@ export class SyncChecker implements Checker, LogListener {
   }
 
   /**
-   * S5: a committed entry is on the synced disk of a quorum of the configuration in force: the newest in the log. Not so
-   * behind a Close: whoever applied that has left for the other cell, with the answer for what came after it on its way.
+   * S5: a committed entry is synced on a quorum of the newest configuration in the log. Entries
+   * after a Close are exempt: a node that applied it has moved to the other cell, possibly with
+   * acknowledgements still in flight.
    */
   committed(
     node: NodeView,
@@ -60,7 +65,7 @@ export class SyncChecker implements Checker, LogListener {
     );
   }
 
-  /** S8: an answer leaves only when what it says is synced. */
+  /** S8: a reply is sent only after the state that it reports is synced. */
   raftSent(node: NodeView, { cell, from, to, message }: RaftEnvelope): void {
     if (
       message.type !== 'preVoteReply' &&
@@ -70,24 +75,25 @@ export class SyncChecker implements Checker, LogListener {
       return;
     const synced = node.synced(cell);
     const { term, votedFor } = synced.hard;
-    // (a) the term it is stamped with
+    // (a) The reply's term must be synced.
     if (message.term > term)
       this.#report(
         'S8',
         `${node.name} answers ${to} in term ${message.term}, but its disk knows term ${term}`,
       );
-    // A later term on disk means that this answer was backed earlier and the node has moved on since.
+    // A later term on disk means that this reply was durable earlier and the node has since moved
+    // on.
     if (message.term !== term) return;
-    // (b) a vote
+    // (b) A granted vote must be synced.
     if (message.type === 'voteReply' && message.granted && votedFor !== to)
       this.#report(
         'S8',
         `${node.name} grants ${to} its vote in term ${term}, but its disk says ${votedFor === '' ? 'nobody' : votedFor}`,
       );
-    // Rule 10: what is acknowledged is a part of the leader's own log, not merely something that stands here.
+    // Rule 10 in docs/internals/raft.md: the acknowledged entries must match the leader's own log.
     if (message.type === 'appendReply' && message.ok)
       this.#agrees(node, to, message.term, message.index);
-    // (c) entries, (d) a snapshot in their place
+    // (c, d) Acknowledged entries, or a snapshot that covers them, must be synced.
     if (message.type === 'appendReply' && message.ok && message.index > synced.lastIndex) {
       this.#report(
         'S8',
@@ -116,7 +122,10 @@ export class SyncChecker implements Checker, LogListener {
       );
   }
 
-  /** S5: what was committed and on this disk once stays there, by itself or in a snapshot. Called after each sync. */
+  /**
+   * S5: a committed entry that was once on this disk stays there, in the log or in a snapshot.
+   * Called after each sync.
+   */
   covered(cell: CellId, member: MemberId, disk: Pick<SyncedLog, 'lastIndex' | 'holds'>): void {
     const key = `${cell} ${member}`;
     if (this.#lost.has(key)) return;
@@ -129,14 +138,16 @@ export class SyncChecker implements Checker, LogListener {
         'S5',
         `the disk of ${member} had all committed entries up to ${before} and now has not (it ends at ${disk.lastIndex})`,
       );
-    // A tail that was never committed, where something else was, is cut off later. So is one that a leader had cut off which did
-    // not last: that waits for the disk, and the next leader, which sends it once more, is told of nothing before.
+    // Ignore a tail that will be truncated. It is either an uncommitted tail that conflicts with
+    // the committed log, or one that a short-lived leader already truncated in memory. In the
+    // second case the next leader resends the entries, and gets no acknowledgement until the
+    // truncation is on disk.
     let held = Math.min(disk.lastIndex, history.commitIndex);
     while (held > before && (!has(held) || this.#isCut(cell, member, held))) held -= 1;
     this.#held.set(key, Math.max(held, before));
   }
 
-  /** The member itself has something else there by now, or nothing. */
+  /** Whether the member's in-memory log now has a different entry, or none, at this index. */
   #isCut(cell: CellId, member: MemberId, index: LogIndex): boolean {
     const replica = this.#nodeOf(nodeOfMember(member))?.replica;
     if (replica?.cell !== cell || replica.self !== member) return false;
@@ -150,7 +161,7 @@ export class SyncChecker implements Checker, LogListener {
     this.#lost.set(`${cell} ${member}`, held);
   }
 
-  /** S8, clients: recorded means committed. */
+  /** S8 for clients: a write is acknowledged only after it is committed. */
   acknowledged(node: NodeView, cell: CellId, index: LogIndex, term: Term): void {
     const committed = this.#logs.history(cell).committedAt(index);
     if (committed?.entry.term !== term)

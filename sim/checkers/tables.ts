@@ -10,10 +10,13 @@ import { writeIdOf } from '../../src/core/cell/state/writes.ts';
 import type { CellId, NodeId } from '../../src/core/lib/ids.ts';
 import type { Applied, Checker, Report } from './checker.ts';
 
-/** What a write pauses or resumes: `queue`, `node ID` or `run ID`. */
+/** The target of a pause or resume: `queue`, `node ID` or `run ID`. */
 export type Target = 'queue' | `node ${string}` | `run ${string}`;
 
-/** Clients name their writes like this, so that one is understood that only a takeover brings to light. */
+/**
+ * Builds a write ID that describes the write, so that the checker can interpret one that first
+ * appears after a takeover.
+ */
 export function flagWriteId(serial: number, on: boolean, target: Target): string {
   return `flag:${serial}:${on ? 'on' : 'off'}:${target}`;
 }
@@ -30,7 +33,7 @@ export class TableChecker implements Checker {
   readonly #writes = new Map<string, Write>();
   /** The writes that each cell has applied or inherited, and those that a merge has brought. */
   readonly #cells = new Map<CellId, { own: Set<string>; imported: Set<string>; index: number }>();
-  /** Pauses that a resume has ended for certain, and those that one may have ended. */
+  /** Pauses that a resume has certainly ended, and pauses that a resume may have ended. */
   readonly #ended = new Set<string>();
   readonly #mayHaveEnded = new Set<string>();
   /** Pauses that were resent to a second cell, and may be in force there. */
@@ -43,7 +46,7 @@ export class TableChecker implements Checker {
     this.#report = report;
   }
 
-  /** A node that leaves in good order is undrained. */
+  /** Called on a graceful leave, which also clears the node's drain flag. */
   leaving(node: NodeId): void {
     this.#departed.add(`node ${node}`);
   }
@@ -101,7 +104,7 @@ export class TableChecker implements Checker {
     return [...this.#writes.values()].filter((write) => write.on && write.target === target);
   }
 
-  /** @param state of the one cell that all others have merged into. */
+  /** @param state The state of the final merged cell. */
   finish(state: CellState): void {
     if (this.#cells.get(state.cellId as CellId)?.index !== state.appliedIndex) return;
     for (const target of new Set(Array.from(this.#writes.values(), (write) => write.target))) {

@@ -1,6 +1,7 @@
 /**
- * T1: how long the cell is without a leader. Some rules (7, 8 and 11 of PROTOCOL §3) break nothing when they are switched off,
- * they only cost time; these demands are what notices. Asked for by scenarios without other faults.
+ * T1: bounds how long a cell is without a leader. Disabling rules 7, 8 or 11 of
+ * docs/internals/raft.md only costs time, so only this checker detects it. Scenarios without other
+ * faults enable it.
  */
 import type { CellId, Term } from '../../src/core/lib/ids.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';
@@ -11,7 +12,7 @@ interface Demand {
   readonly boundMs: number;
   readonly what: string;
   readonly cell: CellId;
-  /** The new leader is one of a later term. */
+  /** The term at the start. The new leader must have a later term. */
   readonly term: Term;
 }
 
@@ -26,12 +27,15 @@ export class TimingChecker implements Checker {
     this.#now = now;
   }
 
-  /** From now on, a claim is committed within so many virtual ms. @param leader of the cell, at this moment. */
+  /**
+   * Requires a claim to be committed within `boundMs` virtual ms.
+   * @param leader The cell's current leader.
+   */
   demandClaim(leader: NodeView, boundMs: number, what: string): void {
     this.#demand = this.#make('claim', leader, boundMs, what);
   }
 
-  /** From now on, somebody leads in a later term within so many virtual ms. */
+  /** Requires a leader with a later term within `boundMs` virtual ms. */
   demandLeader(leader: NodeView, boundMs: number, what: string): void {
     this.#demand = this.#make('leader', leader, boundMs, what);
   }
@@ -51,7 +55,7 @@ export class TimingChecker implements Checker {
     return this.#demand !== undefined;
   }
 
-  /** Nothing came: call when the time is up. */
+  /** Reports a violation if the deadline has passed and the requirement is still open. */
   overdue(): void {
     if (this.#demand !== undefined && this.#now() - this.#demand.sinceMs > this.#demand.boundMs)
       this.#met();

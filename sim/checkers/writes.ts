@@ -1,4 +1,4 @@
-/** S46: a write that is applied a second time changes nothing, and gets the reply of the first time. */
+/** S46: a write that is applied twice has no further effect and returns its original reply. */
 import { writeIdOf } from '../../src/core/cell/state/writes.ts';
 import type { Applied, Checker, Report } from './checker.ts';
 
@@ -13,7 +13,7 @@ export class WriteChecker implements Checker {
 
   applied({ cell, command, reply, events, first }: Applied): void {
     const write = first && command !== undefined ? writeIdOf(command) : undefined;
-    // A cell that has closed refuses everything, and the client turns to the merge target.
+    // A closed cell rejects every write, and the client retries at the merge target.
     if (write === undefined || (reply?.type === 'error' && reply.code === 'CELL_CLOSED')) return;
     const key = `${cell} ${write}`;
     const before = this.#replies.get(key);

@@ -1,4 +1,7 @@
-/** What happens to the blobs of machines: one is taken away or changed, all of them are gone after a crash, there is no room for more. */
+/**
+ * Blob store faults: a blob is deleted or corrupted, all blobs are lost in a crash, or the disk is
+ * full.
+ */
 import type { Cid } from '../../src/core/lib/ids.ts';
 import type { FaultBench, FaultKind, Injection } from './injector.ts';
 import type { SimNode } from '../sim-node.ts';
@@ -39,7 +42,7 @@ export class BlobFaults {
     return holders.length === 0 ? undefined : random.pick(holders);
   }
 
-  /** Under the feet of the node that runs. */
+  /** Deletes a blob without the node's knowledge. */
   #take(): true | 'nothing' {
     const { cluster, random } = this.#bench;
     const node = this.#holder();
@@ -63,7 +66,7 @@ export class BlobFaults {
     return true;
   }
 
-  /** It comes back with its log and without its files. */
+  /** Kills a node and restarts it with its log but without its blobs. */
   #wipe(): true | 'nothing' {
     const { cluster, mix, random } = this.#bench;
     const node = this.#holder();
@@ -90,7 +93,7 @@ export class BlobFaults {
     return true;
   }
 
-  /** The disk would take more: what is there has to make room for what comes. */
+  /** Lowers the reported disk size, which forces evictions although writes still succeed. */
   #tighten(): Injection {
     const { cluster, mix, random } = this.#bench;
     const node = this.#holder();

@@ -1,4 +1,7 @@
-/** What makes cells part and meet: long cuts, machines that are off for long, the words of people, merges that are broken off. */
+/**
+ * Faults that split and merge cells: long partitions, long outages, operator commands and
+ * interrupted merges.
+ */
 import { absentNodes } from '../../src/core/cell/rules/diverged-cells.ts';
 import type { Cluster } from '../cluster.ts';
 import type { FaultBench, FaultKind } from './injector.ts';
@@ -6,17 +9,22 @@ import type { PartingMix } from './split-brain.ts';
 import { bothWays, type Path } from './partitions.ts';
 import type { SimNode } from '../sim-node.ts';
 
-/** Around the 15 s after which a part goes on by itself, and well beyond. */
+/**
+ * Range of outage durations. It brackets the 15 s after which one side of a partition takes over.
+ */
 const APART_MS = [12_000, 40_000] as const;
-/** From the first word of a merge to its end. */
+/** Longest time from the first message of a merge to its end. */
 const MERGE_MS_MAX = 300;
-/** From the end of a merge until the joining node has the new log. */
+/** Longest time from the end of a merge until the joining node has the new log. */
 const JOIN_MS_MAX = 100;
-/** The share of joins that are broken off. Few joins happen while there are faults, so every seed breaks some. */
+/**
+ * Fraction of joins that are interrupted. Few joins happen during the fault phase, so every seed
+ * interrupts some.
+ */
 const JOIN_BREAK_RATE = 0.6;
 const BROKEN_OFF_MEAN_MS = 5000;
 
-/** The paths between those that begin as two clusters. */
+/** Returns the paths between the two groups of nodes that start as separate clusters. */
 export function strangerPaths({ nodes }: Cluster, { strangers }: PartingMix): Path[] {
   const ids = nodes.map(({ id }) => id);
   return bothWays(ids.slice(0, ids.length - strangers), ids.slice(ids.length - strangers));
@@ -41,7 +49,7 @@ export class CellFaults {
     ];
   }
 
-  /** What happens once, or when a node does something. */
+  /** Sets up the faults that happen once or are triggered by a node's events. */
   start(): void {
     const { cluster, random } = this.#bench;
     if (this.#mix.strangers > 0)
@@ -85,7 +93,7 @@ export class CellFaults {
     });
   }
 
-  /** Up to all but one, so that those who are left are often no majority. */
+  /** Switches off up to all but one of the nodes, so that the rest often lack a quorum. */
   #switchOff(): boolean | 'nothing' {
     const { cluster, random } = this.#bench;
     const up = random.shuffle(cluster.up());
@@ -103,7 +111,10 @@ export class CellFaults {
     });
   }
 
-  /** The leader of either side dies, or the one that moves is cut off from all others. */
+  /**
+   * Interrupts a merge by killing the leader of either side or by partitioning off the merge
+   * source.
+   */
   #breakOff(mover: SimNode): void {
     const { cluster, random } = this.#bench;
     const others = cluster.nodes.filter(({ runtime }) => runtime?.cell !== mover.runtime?.cell);
@@ -116,7 +127,10 @@ export class CellFaults {
     this.#cut(bothWays(ids(cluster.nodes.filter((n) => !others.includes(n))), ids(others)), ms);
   }
 
-  /** The joining node loses power or its network, or its new leader dies, for long enough that it has to continue alone. */
+  /**
+   * Interrupts a join: the joining node loses power or its network, or its new leader dies, for
+   * long enough that it has to continue alone.
+   */
   #breakOffJoin(joiner: SimNode): void {
     const { cluster, random } = this.#bench;
     if (this.#bench.remainingMs() <= 0) return;

@@ -1,6 +1,7 @@
 /**
- * What happens to disks while nobody looks: flipped bits, a wiped disk, an older copy of it, the copy of another one.
- * Whoever loses what it had synced is no member any more; so many may be lost that a majority can still repair the cell.
+ * Offline disk damage: flipped bits, a wiped disk, a restored backup, or a clone of another node's
+ * disk. A node that loses synced data loses its membership, so only as many are damaged as a quorum
+ * can repair.
  */
 import type { CellId } from '../../src/core/lib/ids.ts';
 import { recoverLog, type Recovered } from '../../src/runtime/storage/recover.ts';
@@ -16,14 +17,17 @@ import type { SimNode } from '../sim-node.ts';
 
 type Image = ReadonlyMap<string, Uint8Array>;
 
-/** A backup that is restored later is this old on average, and not older than this share of the time that is left. */
+/**
+ * Mean age of a backup when it is restored, and its maximum age as a fraction of the remaining
+ * fault phase.
+ */
 const BACKUP_AGE_MEAN_MS = 10_000;
 const BACKUP_AGE_SHARE = 0.8;
 
 interface Backup {
   readonly node: SimNode;
   readonly image: Image;
-  /** Virtual ms. */
+  /** Virtual time in ms at which the backup is restored. */
   readonly restoreAt: number;
 }
 
@@ -45,16 +49,20 @@ export class DiskDamage {
     ];
   }
 
-  /** Anywhere but in the last frame, where a flip cannot be told from a torn write (PROTOCOL §1). */
+  /**
+   * Flips a bit anywhere except in the last frame, where a flip is indistinguishable from a torn
+   * write. See docs/internals/raft.md.
+   */
   #flip(): Injection {
     const { cluster, random } = this.#bench;
     const node = this.#victim();
     if (node === undefined) return 'nothing';
     cluster.crashNode(node, 'power');
-    // What the power cut left is looked at before anything changes.
+    // Let the checkers read the disk after the power loss and before the flip.
     node.synced('' as CellId);
     const before = node.disk.syncedImage();
-    // A second flip of the same bit of a damaged disk would mend it, and what was lost would be back.
+    // Skip damaged disks: flipping the same bit again would repair the disk and bring lost data
+    // back.
     const places = isWhole(before) ? flippable(before) : [];
     if (places.length === 0) return this.#later(node, 'nothing');
     const { file, bytes } = random.pick(places);
@@ -82,8 +90,9 @@ export class DiskDamage {
   }
 
   /**
-   * From now on safety is not claimed (PROTOCOL §1): a violation is counted. It happens when the backup is old enough; to
-   * take one is nothing yet.
+   * Takes a backup and, on a later attempt, restores it. Only the restore counts as the fault.
+   * After it, safety is not guaranteed (see docs/internals/raft.md), so violations are only
+   * counted.
    */
   #rollback(): Injection {
     const { cluster, random } = this.#bench;
@@ -110,18 +119,24 @@ export class DiskDamage {
     return this.#later(node, true);
   }
 
-  /** A backup that is taken in the last moments of the faults has no chance of being restored. */
+  /**
+   * Reports a pending restore. A backup taken at the very end of the fault phase has no occasion to
+   * be restored.
+   */
   #waiting(): Injection {
     const { cluster } = this.#bench;
     const endsAt = cluster.kernel.now + this.#bench.remainingMs();
     return (this.#backup?.restoreAt ?? endsAt) + RETRY_MS_MAX < endsAt ? false : 'nothing';
   }
 
-  /** The log of one node on another machine, which has a key of its own and so is another member. */
+  /**
+   * Copies one node's log to another node, which has its own key and is therefore a different
+   * member.
+   */
   #clone(): Injection {
     const { cluster, random } = this.#bench;
     const node = this.#victim();
-    // The copy of a copy could be what this node itself once had: a rollback, which is another matter.
+    // A copy of a copy could be this node's own former disk, which would be a rollback instead.
     const others = cluster.nodes.filter(
       (other) => other !== node && other.synced('' as CellId).member !== '',
     );
@@ -161,7 +176,10 @@ function flippable(image: Image): { readonly file: string; readonly bytes: numbe
   return files.map((file) => ({ file, bytes: size(file) })).filter(({ bytes }) => bytes > 0);
 }
 
-/** `harmless`: nothing that is read from this disk has changed, or it was a spare copy. */
+/**
+ * Classifies a bit flip. It is `harmless` if recovery reads the same data, for example because a
+ * spare copy was hit.
+ */
 function judge(before: Image, after: Image): 'noticed' | 'harmless' | 'hidden' {
   const [whole, flipped] = [read(before), read(after)];
   if (flipped === undefined || flipped.damage !== undefined) return 'noticed';
@@ -186,7 +204,10 @@ function read(image: Image): (Recovered & { readonly identity: string }) | undef
   }
 }
 
-/** What a member answers for: its identity, term and vote, and the log up to its end. An older snapshot with more log is as good. */
+/**
+ * Summarises the data that a member must keep: identity, term, vote and the end of its log. An
+ * older snapshot with a longer log is equivalent.
+ */
 function essence({
   identity,
   hard,

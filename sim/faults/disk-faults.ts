@@ -1,12 +1,12 @@
 /**
- * What happens to disks while they are in use: a failing operation, a stall, no space left. Who fills a disk takes what
- * others give back as well: only what is written over old bytes finds room.
+ * Faults of disks in use: a failing operation, a stall, or no space left. On a full disk another
+ * program takes any freed space at once, so only overwrites succeed.
  */
 import type { DiskFault, DiskOperation } from '../ports/disk.ts';
 import type { FaultBench, FaultKind, Injection } from './injector.ts';
 import type { SimNode } from '../sim-node.ts';
 
-/** A full disk still takes up to so many bytes. */
+/** A full disk still accepts up to this many bytes. */
 const LAST_BYTES_MAX = 4096;
 
 export class DiskFaults {
@@ -14,7 +14,8 @@ export class DiskFaults {
 
   constructor(bench: FaultBench) {
     this.#bench = bench;
-    // What a supervisor does with a node that ended itself. Also counts: only an injected fault may end one.
+    // Restart a node that exited, as a service manager would, and count it. Only an injected fault
+    // may cause such an exit.
     bench.cluster.onFatal = (node) => {
       bench.count('endedByDisk');
       bench.after(bench.random.exponential(bench.mix.downMeanMs), () => {
@@ -32,7 +33,10 @@ export class DiskFaults {
     ];
   }
 
-  /** The next operation that changes something fails: more often the sync, since that is where errors show. */
+  /**
+   * Makes the next write or sync fail. Syncs fail more often, since that is where real errors
+   * surface.
+   */
   #error(): Injection {
     const node = this.#pick(({ replica }) => replica !== undefined);
     if (node === undefined) return 'nothing';
@@ -48,7 +52,7 @@ export class DiskFaults {
     return { hadOccasion: () => node.diskOperations[wanted] > before };
   }
 
-  /** Whatever begins now is done when the stall is over. */
+  /** Delays every disk operation until the stall ends. */
   #stall(): Injection {
     const { cluster, mix, random } = this.#bench;
     const node = this.#pick();
@@ -83,7 +87,7 @@ export class DiskFaults {
     return true;
   }
 
-  /** Lasts through restarts of the node, as such things do. */
+  /** Applies a disk fault for `ms`. Like a real fault, it persists across restarts of the node. */
   #during(
     node: SimNode,
     ms: number,

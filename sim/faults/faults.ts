@@ -1,6 +1,7 @@
 /**
- * Which faults a seed injects, and how often: drawn once per seed, each kind switched on with its own probability, since
- * a run with few kinds reaches corners that a run with all of them never does (swarm testing).
+ * The faults that a seed injects and their rates, drawn once per seed. Each kind is enabled
+ * independently, because a simulation with few kinds reaches states that one with all kinds never
+ * does (swarm testing).
  */
 import type { Channel } from '../../src/ports/transport.ts';
 import { WIRED, type NetworkOptions } from '../ports/network-options.ts';
@@ -9,74 +10,77 @@ import type { Prng } from '../kernel/prng.ts';
 
 export interface FaultMix {
   readonly network: NetworkOptions;
-  /** Mean ms between two faults of the kind; 0 = never. */
+  /**
+   * Each `…EveryMs` field is the mean interval between two faults of that kind; 0 disables the
+   * fault.
+   */
   readonly partitionEveryMs: number;
   readonly partitionMeanMs: number;
   readonly partitionShapes: readonly PartitionShape[];
   readonly crashEveryMs: number;
   readonly downMeanMs: number;
-  /** Share of crashes that take the machine's power: unsynced writes are lost, nobody refuses a dial. */
+  /** Fraction of crashes that are power losses: unsynced writes are lost and dials time out. */
   readonly powerLossRate: number;
-  /** Share of crashes that hit the whole cluster at once. */
+  /** Fraction of crashes that hit the whole cluster at once. */
   readonly blackoutRate: number;
   readonly pauseEveryMs: number;
   readonly pauseMeanMs: number;
-  /** The machine sleeps: its monotonic clock stands still and nobody answers for it. */
+  /** A machine is suspended: its monotonic clock stops and it does not respond. */
   readonly suspendEveryMs: number;
   readonly suspendMeanMs: number;
-  /** Each turn of a slow node takes up to `slowTurnMs`. */
+  /** A node becomes slow: each event-loop turn takes up to `slowTurnMs`. */
   readonly slowEveryMs: number;
   readonly slowMeanMs: number;
   readonly slowTurnMs: number;
-  /** Something is missing on a machine: modules fail there at once. */
+  /** A node loses a local prerequisite, so modules fail there immediately. */
   readonly lackEveryMs: number;
   readonly lackMeanMs: number;
-  /** Each machine's clocks are fast or slow by up to this share. Above `DRIFT_MAX` no promise of S20 holds. */
+  /** Maximum relative drift of each node's clocks. Above `DRIFT_MAX`, S20 is not guaranteed. */
   readonly clockDrift: number;
-  /** Each machine's wall clock is wrong by up to this from the start. */
+  /** Maximum initial error of each node's wall clock. */
   readonly clockOffsetMs: number;
   readonly clockJumpEveryMs: number;
   readonly clockJumpMaxMs: number;
-  /** The supervisor of a node is killed, and what it executes with it. */
+  /** A node's supervisor is killed together with its executions. */
   readonly supervisorLostEveryMs: number;
   /** The probability that a claim or a result enters the log a second time. Other commands do so more often. */
   readonly resendRate: number;
-  /** Duration of one write and sync. */
+  /** Mean duration of one write and sync. */
   readonly diskMeanMs: number;
-  /** A write or sync fails: the node ends itself and is started again. */
+  /** A write or sync fails, so the node exits and is restarted. */
   readonly diskErrorEveryMs: number;
   readonly diskStallEveryMs: number;
   readonly diskStallMeanMs: number;
   readonly diskFullEveryMs: number;
   readonly diskFullMeanMs: number;
-  /** A bit of what is on a disk changes, not in the last frame of the log. */
+  /** A bit flips on a disk, anywhere except in the last frame of the log. */
   readonly flipEveryMs: number;
   readonly wipeEveryMs: number;
-  /** An older copy of a disk takes its place. What is violated after it is counted and not a failure. */
+  /** A disk is restored from an older backup. Later violations are counted but are not failures. */
   readonly rollbackEveryMs: number;
-  /** The disk of another node, copied. */
+  /** A node's disk is replaced with a copy of another node's disk. */
   readonly cloneEveryMs: number;
-  /** A blob is removed from the disk of a node that runs. */
+  /** A blob is deleted from the disk of a running node. */
   readonly blobTakenEveryMs: number;
-  /** A node is killed and comes back without any of its blobs. */
+  /** A node is killed and restarts without any of its blobs. */
   readonly blobsWipedEveryMs: number;
   readonly blobsFullEveryMs: number;
   readonly blobsFullMeanMs: number;
-  /** No fault: somebody pins a blob, which is to stay from then on. */
+  /** A user pins a blob, which must then be kept. This is not a fault. */
   readonly blobPinnedEveryMs: number;
-  /** A disk says that it is hardly larger than the blobs on it, or smaller. */
+  /** A disk reports a size that barely fits its blobs, or is smaller. */
   readonly blobsTightEveryMs: number;
   readonly blobsTightMeanMs: number;
-  /** A bit of a blob changes by itself, on a node that runs or is dead. */
+  /** A bit flips in a blob on a running or stopped node. */
   readonly blobRottenEveryMs: number;
-  /** Somebody writes to the file of a blob. */
+  /** Another program writes to a blob's file. */
   readonly blobWrittenEveryMs: number;
-  /** A node goes in good order, and comes back. */
+  /** A node leaves gracefully and comes back. */
   readonly leaveEveryMs: number;
-  /** So many of the nodes start only while there are faults, one after the other. */
+  /** Number of nodes that first start during the fault phase, one at a time. */
   readonly lateNodes: number;
   readonly joinEveryMs: number;
-  /** All nodes begin with the first released version, and get this one in turn. */
+  /** All nodes start on the first released version and are upgraded one at a time. */
   readonly upgradeEveryMs: number;
 }
 
@@ -129,14 +133,17 @@ export const NO_FAULTS: FaultMix = {
   upgradeEveryMs: 0,
 };
 
-/** Any two clocks then run within 10 % of each other (PROTOCOL §9, S20). */
+/**
+ * Largest drift that keeps any two clocks within 10 % of each other. See S20 in
+ * docs/internals/invariants.md.
+ */
 export const DRIFT_MAX = 0.045;
-/** A fault that is not possible at the moment is tried again within this time, virtual ms. */
+/** A fault that cannot be injected now is retried within this many virtual ms. */
 export const RETRY_MS_MAX = 300;
 const [SECOND_MS, MINUTE_MS, HOUR_MS] = [1000, 60_000, 3_600_000];
-/** Longer than finished runs and files are kept. */
+/** Longer than the retention of finished runs and files. */
 const MONTH_MS = 30 * 24 * HOUR_MS;
-/** As on a machine without a battery, which begins in 1970 until somebody tells it the time. */
+/** The clock error of a machine without a clock battery, which starts in 1970. */
 const DECADES_MS = 50 * 12 * MONTH_MS;
 
 export function drawFaults(random: Prng, nodes: number): FaultMix {
@@ -243,7 +250,7 @@ type DiskFaults =
 function drawDisks(random: Prng, nodes: number): Pick<FaultMix, DiskFaults> {
   const sometimes = (share: number): number =>
     random.chance(share) ? random.between(8000, 30_000) : 0;
-  // With one voter there is nobody to repair what its disk loses.
+  // With a single voter, no other node can repair a damaged disk.
   const repairable = nodes >= 3 ? 1 : 0;
   return {
     diskErrorEveryMs: sometimes(0.2),
@@ -298,7 +305,7 @@ function drawNetwork(random: Prng): NetworkOptions {
     resetRate: on() ? random.between(0, 0.002) : 0,
     stallRate: on() ? random.between(0, 0.005) : 0,
     stallMeanMs: random.between(100, 2000),
-    // Most of the range is small: a clog of 2 % lets next to nothing through.
+    // The scale favours small rates, because a clog rate of 2 % lets almost nothing through.
     clogRate: narrow.chance(0.4) ? narrow.scale(0.0001, 0.02) : 0,
     clogMeanMs: narrow.between(100, 3000),
     pathCapacity: narrow.chance(0.4) ? narrow.int(2, 20) : Infinity,

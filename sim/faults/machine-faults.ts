@@ -1,9 +1,9 @@
-/** What happens to machines: they crash, stop for a while, sleep, are slow, and their clocks are wrong. */
+/** Machine faults: crashes, pauses, suspends, slowdowns and wrong clocks. */
 import type { CrashKind } from '../cluster.ts';
 import type { FaultBench, FaultKind, Injection } from './injector.ts';
 import type { SimNode } from '../sim-node.ts';
 
-/** A crash that waits for a write in progress does not wait longer. */
+/** Longest time that a crash waits for a disk write to begin. */
 const WRITE_WAIT_MS = 2000;
 
 export class MachineFaults {
@@ -30,7 +30,7 @@ export class MachineFaults {
     ];
   }
 
-  /** How wrong each machine's clocks are from the start. */
+  /** Sets the initial drift and offset of each node's clocks. */
   setClocks(): void {
     const { cluster, mix, random } = this.#bench;
     const clocks = random.fork('clocks');
@@ -46,7 +46,7 @@ export class MachineFaults {
     }
   }
 
-  /** Of a node that executes something: elsewhere nobody would notice. */
+  /** Kills the supervisor of a busy node. On an idle node the fault would have no effect. */
   #loseSupervisor(): Injection {
     const { cluster, random } = this.#bench;
     const busy = cluster.up().filter(({ incarnation }) => incarnation?.executor.hasProcesses);
@@ -77,7 +77,7 @@ export class MachineFaults {
     return true;
   }
 
-  /** Half of them wait for the worst moment: while something is being written. */
+  /** Crashes the node either now or, half of the time, during its next disk write. */
   #crashSoon(node: SimNode, kind: CrashKind): void {
     const { mix, random } = this.#bench;
     if (random.chance(0.5)) {
@@ -131,7 +131,9 @@ export class MachineFaults {
     return true;
   }
 
-  /** A mounted folder, a device, a login: modules fail there at once. */
+  /**
+   * Simulates a missing mount, device or login on one node, so that modules fail there immediately.
+   */
   #lack(): Injection {
     const { cluster, mix, random } = this.#bench;
     const node = random.pick(cluster.nodes);

@@ -1,8 +1,8 @@
-/** Nodes that go in good order and come back, also with a new version, and nodes that come for the first time. */
+/** Membership changes: graceful leaves and returns, upgrades, and new nodes joining. */
 import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import type { FaultBench, FaultKind, Injection } from './injector.ts';
 
-/** Share of those that are told to go at once, without finishing what they execute. */
+/** Fraction of leaving nodes that stop at once, without finishing their executions. */
 const HURRIED = 0.3;
 
 export class MembershipFaults {
@@ -39,7 +39,7 @@ export class MembershipFaults {
     return true;
   }
 
-  /** Counts as done once all have this version. */
+  /** Upgrades one node. Once all nodes are upgraded, it reports success without doing anything. */
   #upgrade(): Injection {
     const { cluster, mix, random } = this.#bench;
     const old = cluster.nodes.filter(({ level, boot }) => level < LEVEL && boot > 0);
@@ -61,7 +61,10 @@ export class MembershipFaults {
     return true;
   }
 
-  /** With a blank disk. Counts as done once all are there. */
+  /**
+   * Starts one new node with an empty disk. Once all have joined, it reports success without doing
+   * anything.
+   */
   #join(): boolean {
     const { cluster } = this.#bench;
     const node = cluster.nodes.find(({ boot }) => boot === 0);

@@ -1,16 +1,17 @@
-/** The shapes of partitions: which directions between which hosts are cut. */
+/** Partition shapes, which determine the directions that are blocked between hosts. */
 import type { NodeId } from '../../src/core/lib/ids.ts';
 import type { Prng } from '../kernel/prng.ts';
 
 /**
- * - `halves`: two groups that do not see each other.
- * - `isolate`, `isolateLeader`: one node against all others.
- * - `partial`: two nodes do not see each other, all others see both.
- * - `bridge`: two groups that do not see each other, and one node that sees both.
- * - `star`: everybody sees one node only, the same for all.
- * - `ring`: everybody sees two neighbours only.
- * - `oneWay`: of two nodes one does not hear the other.
- * - `deaf`: one node hears nobody, and is heard. `mute`: the reverse.
+ * The shape of a partition:
+ * - `halves`: two groups cannot reach each other.
+ * - `isolate`, `isolateLeader`: one node is cut off from all others.
+ * - `partial`: two nodes cannot reach each other, but all others reach both.
+ * - `bridge`: two groups cannot reach each other, but one node reaches both.
+ * - `star`: all nodes reach only one central node.
+ * - `ring`: each node reaches only its two neighbours.
+ * - `oneWay`: one direction between two nodes is blocked.
+ * - `deaf`: one node can send but not receive. `mute` is the reverse.
  */
 export type PartitionShape =
   | 'halves'
@@ -37,14 +38,15 @@ export const PARTITION_SHAPES: readonly PartitionShape[] = [
   'mute',
 ];
 
-/** Fewer nodes than this and the shape cuts nothing, or everything. */
+/** With fewer nodes than this, the shape would block nothing or everything. */
 const NODES_MIN: Partial<Record<PartitionShape, number>> = { bridge: 3, star: 3, ring: 4 };
 
 export type Path = readonly [from: NodeId, to: NodeId];
 
 /**
- * Which directions a partition of this shape cuts. Too few nodes for the shape: it becomes `partial`.
- * @param leader who leads, if anybody does; only `isolateLeader` asks.
+ * Returns the directions that a partition of this shape blocks. With too few nodes, the shape
+ * becomes `partial`.
+ * @param leader The current leader, if any. Only `isolateLeader` uses it.
  */
 export function drawPaths(
   shape: PartitionShape,
@@ -99,7 +101,10 @@ export function bothWays(left: readonly NodeId[], right: readonly NodeId[]): Pat
   );
 }
 
-/** Cuts every direction between two different nodes but those that stay, by position. */
+/**
+ * Returns all directions between different nodes except those for which `stays` is true of their
+ * indexes.
+ */
 function unless(ids: readonly NodeId[], stays: (a: number, b: number) => boolean): Path[] {
   return ids.flatMap((from, a) =>
     ids.flatMap((to, b): Path[] => (a === b || stays(a, b) ? [] : [[from, to]])),

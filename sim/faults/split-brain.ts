@@ -1,6 +1,7 @@
 /**
- * Seeds in which a cluster falls apart for long enough that its parts go on by themselves (PROTOCOL §7): what they draw beside
- * the faults of all other seeds, and which of those they do without.
+ * Fault settings for `--parting` seeds, in which partitions last long enough for each side to
+ * continue on its own (see docs/internals/merges.md). These seeds add some faults and disable
+ * others.
  */
 import type { Takeover } from '../../src/runtime/init.ts';
 import type { FaultMix } from './faults.ts';
@@ -8,16 +9,22 @@ import type { Prng } from '../kernel/prng.ts';
 
 export interface PartingMix {
   readonly takeover: Takeover;
-  /** So many of the nodes, the last ones, begin as a cluster of their own; the two meet while there are faults. */
+  /**
+   * Number of nodes (the last ones) that start as a separate cluster. The two clusters meet during
+   * the fault phase.
+   */
   readonly strangers: number;
-  /** Mean ms between two faults of the kind; 0 = never. */
+  /**
+   * Each `…EveryMs` field is the mean interval between two faults of that kind; 0 disables the
+   * fault.
+   */
   readonly longCutEveryMs: number;
   readonly offEveryMs: number;
-  /** Somebody who has seen that a machine is off says so. */
+  /** An operator confirms that a stopped node is off. */
   readonly vouchEveryMs: number;
-  /** Somebody says `skein cluster recover`, whether or not the others are gone. */
+  /** An operator runs `skein cluster recover`, whether or not the other nodes are really lost. */
   readonly recoverEveryMs: number;
-  /** Share of the merges that are broken off by a cut or a death. */
+  /** Fraction of merges that are interrupted by a partition or a crash. */
   readonly breakRate: number;
 }
 
@@ -37,7 +44,10 @@ export function drawParting(random: Prng, nodes: number): PartingMix {
   };
 }
 
-/** A part may be one machine, whose disk nobody can repair; and versions that know nothing of parts wait for the majority. */
+/**
+ * Disables faults that conflict with `--parting`: a side with one node cannot repair its disk, and
+ * older versions wait for a quorum instead of taking over.
+ */
 export function besideParting(faults: FaultMix): FaultMix {
   return {
     ...faults,

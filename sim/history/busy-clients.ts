@@ -1,6 +1,6 @@
 /**
- * Clients at real nodes, for tests with real processes: they submit, try again under the same key, cancel and read while
- * the test does its worst to the nodes; what they asked and were told goes into the recorder.
+ * Background clients for tests with real processes. They submit, retry with the same key, cancel
+ * and read while the test injects faults, and they record every request and reply.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { RecordedClient, type HttpNode } from './http-client.ts';
@@ -8,26 +8,44 @@ import type { Recorder } from './recorder.ts';
 
 export interface BusyClientsInit {
   readonly recorder: Recorder;
-  /** Who may be asked now, always in the same order; asked again for each call. A node that is dead or stopped may be among them. */
+  /**
+   * Returns the nodes to use, always in the same order. Called before each request. The list may
+   * include dead or stopped nodes.
+   */
   readonly nodes: () => readonly HttpNode[];
-  /** Body of a submit: `{spec}` or `{pipeline, file}`. Small: most runs should end while the test lasts. */
+  /**
+   * Body of a submit: `{spec}` or `{pipeline, file}`. Keep it small so that most runs end during
+   * the test.
+   */
   readonly body: unknown;
-  /** A new request key. */
+  /** Returns a new request key. */
   readonly key: () => string;
-  /** @default 4 */
+  /**
+   * Number of concurrent clients.
+   * @default 4
+   */
   readonly clients?: number;
-  /** Mean wait of one client between two calls. @default 50 */
+  /**
+   * Mean pause between two calls of one client.
+   * @default 50
+   */
   readonly pauseMs?: number;
-  /** Requests in all. @default 200 */
+  /**
+   * Maximum total number of request keys.
+   * @default 200
+   */
   readonly submitsMax?: number;
-  /** In [0, 1). @default Math.random */
+  /**
+   * Returns a random number in [0, 1).
+   * @default Math.random
+   */
   readonly random?: () => number;
 }
 
 const CLIENTS = 4;
 const PAUSE_MS = 50;
 const SUBMITS_MAX = 200;
-/** Cancels and reads are of one of so many newest runs. */
+/** Cancels and reads target one of this many newest runs. */
 const NEWEST = 6;
 
 export class BusyClients {
@@ -43,7 +61,7 @@ export class BusyClients {
     this.#random = init.random ?? Math.random;
   }
 
-  /** Runs that a client was told of. */
+  /** The IDs of all runs that were acknowledged to a client. */
   get runs(): ReadonlySet<string> {
     return this.#runs;
   }
@@ -61,7 +79,10 @@ export class BusyClients {
     await Promise.all(this.#loops);
   }
 
-  /** One linearizable read of each run, to be called once the cluster rests: a client may wait long with its question. */
+  /**
+   * Reads each run once, linearizably. Call it when the cluster has settled, since the reads may
+   * otherwise block for long.
+   */
   async lookAtAll(node: HttpNode): Promise<void> {
     const client = new RecordedClient(this.#init.recorder, 'last look');
     for (const run of this.#runs) await client.read(node, run, 'strong');
@@ -69,7 +90,7 @@ export class BusyClients {
 
   async #work(client: RecordedClient, index: number): Promise<void> {
     while (!this.#stopped) {
-      // What a broken connection means is in the history.
+      // Connection errors are already recorded in the history.
       await this.#call(client, index).catch(() => undefined);
       await pause(2 * this.#random() * (this.#init.pauseMs ?? PAUSE_MS));
     }
@@ -87,7 +108,7 @@ export class BusyClients {
     return what < 0.75 ? client.read(any, run, 'strong') : client.read(home, run, 'local');
   }
 
-  /** At one node, or at two at once. */
+  /** Submits a new request to one node, or sometimes to two nodes at once. */
   async #submit(client: RecordedClient, nodes: readonly HttpNode[], node: HttpNode): Promise<void> {
     const { key, submitsMax = SUBMITS_MAX } = this.#init;
     if (this.#keys.length >= submitsMax) return;

@@ -1,6 +1,7 @@
 /**
- * S23 over a whole history: linearizability of each run by itself (a history is linearizable exactly when each of its
- * objects is, Herlihy & Wing), and stale reads that never go back within a session.
+ * Checks S23 on a client history: each run is linearizable, and stale reads never go backwards
+ * within a session. Runs are checked separately, since a history is linearizable exactly when each
+ * of its objects is (Herlihy & Wing).
  */
 import {
   describeOperation,
@@ -16,28 +17,34 @@ import { checkLinearizable, type Explanation, type Operation, type WglLimits } f
 
 export interface HistoryVerdict {
   readonly verdict: 'ok' | 'violation' | 'unknown';
-  /** One text per violation, of several lines; or which runs could not be decided within the limits. */
+  /**
+   * One multi-line description per violation, and one line per run that could not be decided within
+   * the limits.
+   */
   readonly problems: readonly string[];
   readonly operations: number;
-  /** Of those: outcome unknown. */
+  /** Number of operations whose outcome is unknown. */
   readonly unknownOutcomes: number;
-  /** Objects, i.e. histories that were checked apart. */
+  /** Number of runs, each of which was checked as a separate object. */
   readonly runs: number;
   readonly visited: number;
 }
 
-/** A run: those of one request key in one cell, or one run whose submit is not in the history. */
+/**
+ * The operations on one run: those of one request key in one cell, or those of a run whose submit
+ * is not in the history.
+ */
 interface Partition {
   readonly foreign: boolean;
   readonly operations: ClientOperation[];
 }
 
-/** Per run; a whole simulation has hundreds. */
+/** Search limit per run. A simulation has hundreds of runs. */
 const VISITED_MAX = 100_000;
-/** Operations of an explanation that are printed. */
+/** Maximum number of operations printed in an explanation. */
 const SHOWN_MAX = 12;
 
-/** @throws SyntaxError when the events are no history. */
+/** @throws SyntaxError if the events are not a well-formed history. */
 export function checkHistory(
   events: readonly HistoryEvent[],
   limits: WglLimits = {},
@@ -74,9 +81,9 @@ export function checkHistory(
 }
 
 /**
- * Of the submits of unknown outcome only the first, and so of the cancels: a second one can do nothing that the first could
- * not have done at the same moment. A read of unknown outcome did nothing. A client that tries for minutes would otherwise
- * leave more of them than can be searched.
+ * Drops redundant operations with unknown outcome. Only the first such submit and cancel are kept,
+ * since later ones can do nothing that the first could not, and such reads have no effect.
+ * Otherwise a client that retries for minutes would make the search intractable.
  */
 function withoutIdle(operations: readonly ClientOperation[]): ClientOperation[] {
   const seen = new Set<Call['type']>();
@@ -97,7 +104,10 @@ function toOperation({ call, invokedAt, answer }: ClientOperation): Operation<Ca
   };
 }
 
-/** A run id ends with the id of its cell; two cells may each accept the same request (PROTOCOL §7). */
+/**
+ * Returns the cell ID, which is the suffix of a run ID. Two cells may each accept the same request
+ * (see docs/internals/merges.md).
+ */
 function cellOf(run: string): string {
   return run.slice(run.indexOf('-') + 1);
 }
@@ -118,7 +128,8 @@ function partition(operations: readonly ClientOperation[]): Map<string, Partitio
     const { call, answer } = operation;
     if (call.type === 'submit') {
       const { reply } = answer ?? {};
-      // Without an answer it may have been any of them. A key whose run nobody was told of leaves nothing to check.
+      // An unanswered submit may have created any run of its key. If no client learned of such a
+      // run, there is nothing to check.
       const names =
         reply?.type === 'accepted' ? [ofRun.get(reply.run)!] : (ofKey.get(call.key) ?? []);
       for (const name of names) partitions.get(name)!.operations.push(operation);

@@ -1,6 +1,6 @@
 /**
- * `node sim/history/check.ts FILE…`: is what real clients wrote down linearizable? Several files are one history; they
- * must be on one clock.
+ * `node sim/history/check.ts FILE…` checks that a history recorded by real clients is linearizable.
+ * Several files are merged into one history, so they must share a clock.
  */
 import { readFileSync } from 'node:fs';
 import { stderr, stdout } from '../../src/terminal/standard-streams.ts';
@@ -17,7 +17,7 @@ const EXIT_USAGE = 2;
 const EXIT_CORRECTNESS = 12;
 const EXIT_UNDECIDED = 13;
 const WALL_MS_MAX = 60_000;
-/** Beyond this the memory of a search is the limit, not its time. */
+/** Beyond this many configurations, the search runs out of memory before it runs out of time. */
 const VISITED_MAX = 5_000_000;
 
 function summary({ verdict, operations, unknownOutcomes, runs, visited }: HistoryVerdict): string {
