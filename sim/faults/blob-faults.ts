@@ -3,7 +3,7 @@
  * full.
  */
 import type { Cid } from '../../src/core/lib/ids.ts';
-import type { FaultBench, FaultKind, Injection } from './injector.ts';
+import type { FaultBench, FaultKind, Injection } from './fault-kind.ts';
 import type { SimNode } from '../sim-node.ts';
 
 export class BlobFaults {

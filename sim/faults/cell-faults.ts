@@ -4,7 +4,7 @@
  */
 import { absentNodes } from '../../src/core/cell/rules/diverged-cells.ts';
 import type { Cluster } from '../cluster.ts';
-import type { FaultBench, FaultKind } from './injector.ts';
+import type { FaultBench, FaultKind } from './fault-kind.ts';
 import type { PartingMix } from './split-brain.ts';
 import { bothWays, type Path } from './partitions.ts';
 import type { SimNode } from '../sim-node.ts';

@@ -3,7 +3,7 @@
  * program takes any freed space at once, so only overwrites succeed.
  */
 import type { DiskFault, DiskOperation } from '../ports/disk.ts';
-import type { FaultBench, FaultKind, Injection } from './injector.ts';
+import type { FaultBench, FaultKind, Injection } from './fault-kind.ts';
 import type { SimNode } from '../sim-node.ts';
 
 /** A full disk still accepts up to this many bytes. */

@@ -4,6 +4,7 @@ import { CellFaults } from './cell-faults.ts';
 import type { Cluster } from '../cluster.ts';
 import { DiskDamage } from './disk-damage.ts';
 import { DiskFaults } from './disk-faults.ts';
+import type { FaultBench, FaultKind, Injection } from './fault-kind.ts';
 import { RETRY_MS_MAX, type FaultMix } from './faults.ts';
 import { MachineFaults } from './machine-faults.ts';
 import { MembershipFaults } from './membership-faults.ts';
@@ -16,35 +17,6 @@ import { startResending } from './resending.ts';
 const FIRST_WITHIN = 0.6;
 /** The mean time before a fault that is not possible at the moment is tried again. */
 const AGAIN_MS = RETRY_MS_MAX / 1.5;
-
-/** What every kind of fault needs to happen. */
-export interface FaultBench {
-  readonly cluster: Cluster;
-  readonly mix: FaultMix;
-  readonly random: Prng;
-  /** Runs `action` later, unless the faults have stopped by then: what is broken at that moment stays so. */
-  after(delayMs: number, action: () => void): void;
-  count(kind: string): void;
-  /** How long there will still be faults, virtual ms. */
-  remainingMs(): number;
-}
-
-/**
- * The result of one attempt to inject a fault.
- * - `true`: it happened.
- * - `false`: it had an occasion and has not happened yet. The attempt is repeated.
- * - `nothing`: it had no occasion, because no suitable node or file was there. The attempt is repeated.
- * - An object: it is armed, and counts itself when it happens. `hadOccasion` reports whether its trigger has occurred.
- */
-export type Injection = boolean | 'nothing' | { readonly hadOccasion: () => boolean };
-
-/** One kind: how often on average, and what it does. `inject` says whether it could. */
-export interface FaultKind {
-  readonly name: string;
-  /** 0 = never. */
-  readonly everyMs: number;
-  readonly inject: () => Injection;
-}
 
 export class FaultInjector implements FaultBench {
   /** How often each kind happened; every kind that is switched on is there from the start, with 0. */

@@ -1,6 +1,6 @@
 /** Machine faults: crashes, pauses, suspends, slowdowns and wrong clocks. */
 import type { CrashKind } from '../cluster.ts';
-import type { FaultBench, FaultKind, Injection } from './injector.ts';
+import type { FaultBench, FaultKind, Injection } from './fault-kind.ts';
 import type { SimNode } from '../sim-node.ts';
 
 /** Longest time that a crash waits for a disk write to begin. */

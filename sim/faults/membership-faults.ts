@@ -1,6 +1,6 @@
 /** Membership changes: graceful leaves and returns, upgrades, and new nodes joining. */
 import { LEVEL } from '../../src/core/cell/spec/level.ts';
-import type { FaultBench, FaultKind, Injection } from './injector.ts';
+import type { FaultBench, FaultKind, Injection } from './fault-kind.ts';
 
 /** Fraction of leaving nodes that stop at once, without finishing their executions. */
 const HURRIED = 0.3;

@@ -3,7 +3,7 @@ import { TABLES_LEVEL } from '../../src/core/cell/spec/level.ts';
 import type { Command } from '../../src/core/cell/spec/types.ts';
 import { writeIdOf } from '../../src/core/cell/state/writes.ts';
 import type { CellId } from '../../src/core/lib/ids.ts';
-import type { FaultBench } from './injector.ts';
+import type { FaultBench } from './fault-kind.ts';
 
 const DELAY_MEANS_MS = [0.1, 100, 2000];
 /** Most commands are claims and results. All others are resent this many times as often. */

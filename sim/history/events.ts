@@ -10,7 +10,7 @@
  * ```
  */
 import type { z } from 'zod';
-import type { call, reply, view } from './parse.ts';
+import type { call, reply, view } from './schema.ts';
 
 export type Call = Readonly<z.infer<typeof call>>;
 export type RunSeen = Readonly<Omit<z.infer<typeof view>, 'modules'>> & {

@@ -1,35 +1,11 @@
 /** Plays a mutant's drill with one seed after the other until a checker speaks. */
 import type { Violation } from '../cluster.ts';
 import type { Drill } from './drill.ts';
-import { cellDrills } from './drills-cells.ts';
-import { clockDrills } from './drills-clocks.ts';
-import { diskDrills } from './drills-disks.ts';
-import { fileDrills } from './drills-files.ts';
-import { electionDrills } from './drills-elections.ts';
-import { levelDrills } from './drills-levels.ts';
-import { logDrills } from './drills-log.ts';
-import { conditionDrills } from './drills-conditions.ts';
-import { policyDrills } from './drills-policies.ts';
-import { workDrills } from './drills-work.ts';
+import { drills, type DrillName } from './drills.ts';
 import type { Hunt } from './hunts.ts';
 import { playScenario } from '../scenarios/play.ts';
 import type { Scenario } from '../scenarios/scenario.ts';
 import { Over, Stage, type StageInit } from '../runner/stage.ts';
-
-export const drills = {
-  ...electionDrills,
-  ...logDrills,
-  ...workDrills,
-  ...policyDrills,
-  ...conditionDrills,
-  ...diskDrills,
-  ...clockDrills,
-  ...levelDrills,
-  ...cellDrills,
-  ...fileDrills,
-} satisfies Readonly<Record<string, Drill | Scenario>>;
-
-export type DrillName = keyof typeof drills;
 
 export interface Found extends Violation {
   readonly seed: string;

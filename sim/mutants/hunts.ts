@@ -2,7 +2,7 @@
  * How each mutant is caught: by which drill, by which invariant, with which seed. `npm run sim:mutants` goes through all
  * of them and says what to write here when a change of the code makes another seed find it.
  */
-import type { DrillName } from './hunt.ts';
+import type { DrillName } from './drills.ts';
 
 export interface Hunt {
   readonly mutant: string;

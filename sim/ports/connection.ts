@@ -10,8 +10,7 @@ import {
   RETRANSMIT_MIN_MS,
 } from './network-options.ts';
 import type { NetworkPath } from './network-path.ts';
-import type { Network } from './network.ts';
-import type { SimTransport } from './transport.ts';
+import type { ConnectionEnd, Endpoint, Medium } from './network-types.ts';
 
 /** The messages of one event-loop turn to one peer on one channel: they leave, and are lost, together. */
 interface Frame {
@@ -39,18 +38,18 @@ interface Lane {
   queuedBytes: number;
 }
 
-export class End {
-  readonly owner: SimTransport;
+export class End implements ConnectionEnd {
+  readonly owner: Endpoint;
   readonly peer: NodeId;
   readonly peerBootId: string;
   /** False once this side knows that the connection is gone. */
   open = true;
   other!: End;
-  readonly #network: Network;
+  readonly #network: Medium;
   readonly #path: NetworkPath;
   readonly #lanes: Partial<Record<Channel, Lane>> = {};
 
-  constructor(network: Network, owner: SimTransport, peer: SimTransport) {
+  constructor(network: Medium, owner: Endpoint, peer: Endpoint) {
     this.#network = network;
     this.owner = owner;
     this.peer = peer.self;
@@ -238,7 +237,7 @@ function newLane(channel: Channel): Lane {
   };
 }
 
-export function connect(network: Network, a: SimTransport, b: SimTransport): [End, End] {
+export function connect(network: Medium, a: Endpoint, b: Endpoint): [End, End] {
   const ends: [End, End] = [new End(network, a, b), new End(network, b, a)];
   [ends[0].other, ends[1].other] = [ends[1], ends[0]];
   return ends;

@@ -9,13 +9,13 @@ import type { Cid, Fence, NodeId } from '../../src/core/lib/ids.ts';
 import type { Timer } from '../../src/ports/clock.ts';
 import type { Execution, Executor, LogPiece } from '../../src/ports/executor.ts';
 import {
+  behaviourText,
   behaviourOf,
   listOutput,
   MEMORY_VARIABLE,
   outputOf,
   VARIES_VARIABLE,
 } from '../workload/behaviour.ts';
-import { behaviourText } from '../workload/bundles.ts';
 import { leaveCheckpoint, reachedIn } from '../workload/checkpoints.ts';
 import type { BlobShelf } from './blob-store.ts';
 import { isAtHand, isWrong, leave, leaveFiles, made, takenBy } from '../workload/files.ts';

@@ -4,59 +4,26 @@
  */
 import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import type { NodeId } from '../../src/core/lib/ids.ts';
-import type { Channel } from '../../src/ports/transport.ts';
-import { connect, type End } from './connection.ts';
+import { connect } from './connection.ts';
 import type { Kernel, Process } from '../kernel/kernel.ts';
 import type { NetworkOptions } from './network-options.ts';
 import { NetworkPath } from './network-path.ts';
+import type {
+  ConnectionEnd,
+  DialOutcome,
+  Endpoint,
+  Host,
+  Medium,
+  NetworkFigures,
+  SendHook,
+} from './network-types.ts';
 import type { Prng } from '../kernel/prng.ts';
 import { SimTransport } from './transport.ts';
-
-export interface Host {
-  readonly id: NodeId;
-  readonly index: number;
-  readonly address: string;
-  readonly addresses: string[];
-  /** Hosts of one segment hear each other's mDNS. */
-  readonly segment: number;
-  powered: boolean;
-  /** The machine sleeps: nothing gets through to it or from it. */
-  asleep: boolean;
-  /** The process that listens there, if any. */
-  transport: SimTransport | undefined;
-  messagesSent: number;
-  bytesSent: number;
-}
-
-export type DialOutcome =
-  | { readonly outcome: 'connected'; readonly bootId: string }
-  | { readonly outcome: 'refused' | 'unreachable' };
-
-/** What the network did to the messages; a run asserts that the faults it enabled are not 0 here. */
-export interface NetworkFigures {
-  frames: number;
-  messages: number;
-  bytes: number;
-  beacons: number;
-  lost: number;
-  duplicated: number;
-  reordered: number;
-  resets: number;
-  stalls: number;
-  clogs: number;
-  /** Times that a frame found its path full. */
-  overflows: number;
-  /** Frames that waited at a cut. */
-  stalledByCut: number;
-}
-
-/** Called for each message that a node hands to the network. */
-export type SendHook = (from: NodeId, to: NodeId, channel: Channel, bytes: Uint8Array) => void;
 
 /** Shifts the index of the sending host in the key of a blocked path. */
 const HOSTS_MAX = 65_536;
 
-export class Network {
+export class Network implements Medium {
   readonly kernel: Kernel;
   readonly random: Prng;
   readonly figures: NetworkFigures = {
@@ -83,7 +50,7 @@ export class Network {
   readonly #blocked = new Set<number>();
   readonly #paths = new Map<number, NetworkPath>();
   /** All connections that at least one side believes in, by unordered pair of hosts. */
-  readonly #ends = new Map<number, End[]>();
+  readonly #ends = new Map<number, ConnectionEnd[]>();
 
   constructor(kernel: Kernel, options: NetworkOptions, random: Prng) {
     this.kernel = kernel;
@@ -213,7 +180,7 @@ export class Network {
 
   /** One attempt to reach the process behind `peer`; makes a connection if there is none that both sides believe in. */
   dial(
-    from: SimTransport,
+    from: Endpoint,
     peer: NodeId,
     addresses: readonly string[],
     done: (result: DialOutcome) => void,
@@ -247,7 +214,7 @@ export class Network {
   }
 
   /** Forgets an end that its owner closed. */
-  dropped(end: End): void {
+  dropped(end: ConnectionEnd): void {
     if (end.open || end.other.open) return;
     const key = pairKey(end.owner.host, end.other.owner.host);
     const left = (this.#ends.get(key) ?? []).filter((one) => one !== end && one !== end.other);
@@ -256,14 +223,14 @@ export class Network {
   }
 
   /** The system of a machine takes connections for a process that is paused, too. */
-  asksWhoListens(from: SimTransport, peer: NodeId, done: (listens: boolean) => void): void {
+  asksWhoListens(from: Endpoint, peer: NodeId, done: (listens: boolean) => void): void {
     const to = this.#byId.get(peer);
     this.kernel.after(this.drawDelay() + this.drawDelay(), undefined, () =>
       done(to?.transport?.listening === true && this.canReach(from.host, to)),
     );
   }
 
-  #answers(from: SimTransport, to: Host): boolean {
+  #answers(from: Endpoint, to: Host): boolean {
     return (
       this.canReach(from.host, to) && to.transport?.process.paused !== true && !from.process.paused
     );
@@ -273,7 +240,7 @@ export class Network {
     return Math.max(0, (this.#paths.get(pathKey(from, to))?.cloggedUntil ?? 0) - this.kernel.now);
   }
 
-  #join(a: SimTransport, b: SimTransport): void {
+  #join(a: Endpoint, b: Endpoint): void {
     if (a.wireVersion !== b.wireVersion) {
       a.met(b);
       b.met(a);
@@ -298,7 +265,7 @@ export class Network {
     }
   }
 
-  #endsOf(a: Host, b: Host): readonly End[] {
+  #endsOf(a: Host, b: Host): readonly ConnectionEnd[] {
     return this.#ends.get(pairKey(a, b)) ?? [];
   }
 }

@@ -8,9 +8,8 @@ import type {
 } from '../../src/ports/transport.ts';
 import type { Timer } from '../../src/ports/clock.ts';
 import { MESSAGE_BYTES_MAX } from '../../src/protocol/limits.ts';
-import type { End } from './connection.ts';
 import type { Process } from '../kernel/kernel.ts';
-import type { Host, Network } from './network.ts';
+import type { ConnectionEnd, Endpoint, Host, Medium } from './network-types.ts';
 import { GOSSIP_FANOUT, GOSSIP_HOPS_MAX } from './network-options.ts';
 
 interface KnownPeer {
@@ -20,7 +19,7 @@ interface KnownPeer {
   retry: Timer | undefined;
 }
 
-export class SimTransport implements Transport {
+export class SimTransport implements Transport, Endpoint {
   readonly self: NodeId;
   readonly bootId: string;
   readonly host: Host;
@@ -28,15 +27,15 @@ export class SimTransport implements Transport {
   readonly level: number;
   /** Only those that speak the same can talk. */
   readonly wireVersion: number;
-  readonly #network: Network;
-  readonly #ends = new Map<NodeId, End>();
+  readonly #network: Medium;
+  readonly #ends = new Map<NodeId, ConnectionEnd>();
   /** The same in the same order: whoever passes a beacon on picks by place. */
-  readonly #endList: End[] = [];
+  readonly #endList: ConnectionEnd[] = [];
   readonly #known = new Map<NodeId, KnownPeer>();
   #events: TransportEvents | undefined;
 
   constructor(
-    network: Network,
+    network: Medium,
     host: Host,
     process: Process,
     bootId: string,
@@ -141,13 +140,13 @@ export class SimTransport implements Transport {
   publish(bytes: Uint8Array): void {
     const { kernel, options, random, figures } = this.#network;
     figures.beacons += 1;
-    const arrival = new Map<SimTransport, number>([[this, 0]]);
-    const heardFrom = new Map<SimTransport, SimTransport>();
-    let front: SimTransport[] = [this];
+    const arrival = new Map<Endpoint, number>([[this, 0]]);
+    const heardFrom = new Map<Endpoint, Endpoint>();
+    let front: Endpoint[] = [this];
     for (let hop = 0; hop < GOSSIP_HOPS_MAX && front.length > 0; hop += 1) {
-      const next: SimTransport[] = [];
+      const next: Endpoint[] = [];
       for (const sender of front) {
-        for (const end of sender.#gossipEnds()) {
+        for (const end of sender.gossipEnds()) {
           const target = end.other.owner;
           if (
             target === heardFrom.get(sender) ||
@@ -169,27 +168,35 @@ export class SimTransport implements Transport {
     }
     arrival.delete(this);
     for (const [target, delay] of arrival)
-      kernel.after(delay, target.process, () => target.#events?.gossip(this.self, bytes));
+      kernel.after(delay, target.process, () => target.receiveGossip(this.self, bytes));
   }
 
   /**
    * Whom a beacon is passed on to. Drawn anew each time, as a mesh is that its nodes keep mending: with a fixed choice,
    * whoever connected last everywhere would never hear a beacon and found a cell of its own.
    */
-  #gossipEnds(): readonly End[] {
+  gossipEnds(): readonly ConnectionEnd[] {
     const ends = this.#endList;
     if (ends.length <= GOSSIP_FANOUT) return ends;
     const first = this.#network.random.int(0, ends.length - 1);
-    return Array.from({ length: GOSSIP_FANOUT }, (_, i) => ends[(first + i) % ends.length] as End);
+    return Array.from(
+      { length: GOSSIP_FANOUT },
+      (_, i) => ends[(first + i) % ends.length] as ConnectionEnd,
+    );
   }
 
   // ── For the network ──────────────────────────────────────────────────────────────────────────────────────────
 
-  endTo(peer: NodeId): End | undefined {
+  endTo(peer: NodeId): ConnectionEnd | undefined {
     return this.#ends.get(peer);
   }
 
-  receive(from: NodeId, end: End, channel: Channel, messages: readonly Uint8Array[]): void {
+  receive(
+    from: NodeId,
+    end: ConnectionEnd,
+    channel: Channel,
+    messages: readonly Uint8Array[],
+  ): void {
     this.process.run(() => {
       for (const bytes of messages) {
         if (!end.open || !this.process.alive) return;
@@ -198,13 +205,17 @@ export class SimTransport implements Transport {
     });
   }
 
-  met(peer: SimTransport): void {
+  receiveGossip(from: NodeId, bytes: Uint8Array): void {
+    this.#events?.gossip(from, bytes);
+  }
+
+  met(peer: Endpoint): void {
     const why = `${peer.self} speaks version ${peer.wireVersion}, this node ${this.wireVersion}`;
     this.process.run(() => this.#events?.foreign(peer.self, why));
   }
 
   /** A connection was made. An older one to the same process is dropped silently, as libp2p does after a double dial. */
-  adopt(end: End): void {
+  adopt(end: ConnectionEnd): void {
     const old = this.#ends.get(end.peer);
     if (old !== undefined) this.#drop(old);
     this.#ends.set(end.peer, end);
@@ -221,7 +232,7 @@ export class SimTransport implements Transport {
     this.process.run(() => this.#events?.peerUp(end.peer, end.peerBootId));
   }
 
-  closed(end: End): void {
+  closed(end: ConnectionEnd): void {
     this.#network.dropped(end);
     if (this.#ends.get(end.peer) !== end) return;
     this.#drop(end);
@@ -241,7 +252,7 @@ export class SimTransport implements Transport {
     this.#endList.length = 0;
   }
 
-  #drop(end: End): void {
+  #drop(end: ConnectionEnd): void {
     this.#ends.delete(end.peer);
     this.#endList.splice(this.#endList.indexOf(end), 1);
   }

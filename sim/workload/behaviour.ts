@@ -1,5 +1,5 @@
 /** What a simulated module does, written in the place of its shell command, e.g. `ok 120` or `late 3000`. */
-import type { Json } from '../../src/core/cell/spec/types.ts';
+import type { Json, ModuleSpec } from '../../src/core/cell/spec/types.ts';
 import { Hasher } from '../../src/core/lib/hash.ts';
 import { jsonText } from '../../src/core/lib/json-text.ts';
 
@@ -92,3 +92,9 @@ export function itemsOfList(output: Json | undefined): readonly Json[] {
 
 /** Set in the environment of a module that the system kills when fewer bytes are reserved for it. */
 export const MEMORY_VARIABLE = 'MEMORY';
+
+/** How a simulated module behaves, whatever kind it is. */
+export function behaviourText({ action }: ModuleSpec): string {
+  if (action.type === 'run') return action.command;
+  return action.type === 'bundle' ? action.export : action.function;
+}

@@ -56,12 +56,6 @@ export function bundledRun(name: string, modules: readonly ModuleSpec[]): RunSpe
 /** The one that all simulated nodes have registered; its name says what it does. */
 export const COMPUTING_FUNCTION = commandOf({ kind: 'ok', durationMs: 15_000 });
 
-/** How a simulated module behaves, whatever kind it is. */
-export function behaviourText({ action }: ModuleSpec): string {
-  if (action.type === 'run') return action.command;
-  return action.type === 'bundle' ? action.export : action.function;
-}
-
 /**
  * As a client does before it submits: it puts on the node what comes with the run, unless that is there.
  * @returns false when the node is down or has no room.

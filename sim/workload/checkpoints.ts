@@ -4,9 +4,8 @@
  */
 import type { BlobFile, FilesRef, ModuleSpec, RunSpec } from '../../src/core/cell/spec/types.ts';
 import { encodeTree } from '../../src/protocol/tree-codec.ts';
-import { behaviourOf, commandOf, VARIES_VARIABLE } from './behaviour.ts';
+import { behaviourText, behaviourOf, commandOf, VARIES_VARIABLE } from './behaviour.ts';
 import type { BlobShelf } from '../ports/blob-store.ts';
-import { behaviourText } from './bundles.ts';
 import { isWrong, leave, made, type Added } from './files.ts';
 import type { Prng } from '../kernel/prng.ts';
 

@@ -6,7 +6,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import test from 'node:test';
-import { drills, hunt, playControl } from '../../sim/mutants/hunt.ts';
+import { drills } from '../../sim/mutants/drills.ts';
+import { hunt, playControl } from '../../sim/mutants/hunt.ts';
 import { hunts, secondLines, type Hunt } from '../../sim/mutants/hunts.ts';
 import { mutants } from '../../sim/mutants/list.ts';
 import { mutantTable, withTable } from '../../sim/mutants/table.ts';
