@@ -1,79 +1,90 @@
 /**
- * Every execution that ever started in a simulation, on whatever node: the independent record that the cell's own
- * results are compared with. Also watches that an `effectful` module is never executed twice at once (S20).
+ * An independent record of every execution on every node, against which the cell's results are
+ * checked. It also detects overlapping executions of an `effectful` module (S20).
  */
 import type { Limit } from '../src/core/cell/spec/types.ts';
 import type { CellId, Fence, NodeId, RunId } from '../src/core/lib/ids.ts';
 import type { Execution } from '../src/ports/executor.ts';
 import type { Taken } from './workload/files.ts';
 
-/** `finished`: ended by itself. `stopped`: cancelled, timed out or fenced. `killed`: its node died. */
+/**
+ * How an execution ended: `finished` by itself, `stopped` by a cancel, timeout or fence, or
+ * `killed` with its node.
+ */
 export type ExecutionEnd = 'finished' | 'stopped' | 'killed';
 
 export interface ExecutionRecord {
   readonly node: NodeId;
   readonly runId: RunId;
   readonly module: number;
-  /** Of an item with its place in the list: `m1[2]`. */
+  /** The module's name. For a `foreach` item it includes the index, as in `m1[2]`. */
   readonly name: string;
   readonly fence: Fence;
   readonly generation: number;
   readonly attempt: number;
   readonly effectful: boolean;
   readonly limits: readonly Limit[];
-  /** This module was executed before, for whatever reason. */
+  /** Whether this module was executed before, for any reason. */
   readonly again: boolean;
-  /** Virtual ms. */
+  /** Virtual time in ms. */
   readonly startedAt: number;
   endedAt: number;
   end: ExecutionEnd | 'running';
   ok: boolean;
 }
 
-/** What is executed. */
+/** Identifies a module of a run. */
 type Work = Pick<ExecutionRecord, 'runId' | 'name'>;
 
 export class Ledger {
   readonly #byFence = new Map<string, ExecutionRecord[]>();
-  /** Effectful executions under way, by run and module. */
+  /** Running executions of effectful modules, by run and module. */
   readonly #effects = new Map<string, ExecutionRecord>();
-  /** Executions under way that hold a key, by cell and key. */
+  /** Running executions that hold a limit key, by cell and key. */
   readonly #holders = new Map<string, Set<ExecutionRecord>>();
-  /** Called when an execution is under way although as many as its limit allows were claimed before and still are, too. */
+  /**
+   * Called when an execution runs although executions that were claimed earlier already fill its
+   * limit.
+   */
   onCrowd:
     | ((limit: Limit, before: readonly ExecutionRecord[], execution: ExecutionRecord) => void)
     | undefined;
   /** Called when two executions of one effectful module overlap. */
   onOverlap: ((first: ExecutionRecord, second: ExecutionRecord) => void) | undefined;
-  /** Called when an effectful module begins whose success is recorded. */
+  /** Called when an effectful module starts although its success is already recorded. */
   onRepeat: ((execution: ExecutionRecord) => void) | undefined;
-  /** Called when a module begins without a file, or without its code, that no fault took, or with other bytes in its place. */
+  /**
+   * Called when a module starts with a missing or corrupt input file or bundle that no fault
+   * explains.
+   */
   onLacking: ((execution: ExecutionRecord, lacking: Taken) => void) | undefined;
-  /** Called when one goes on from a checkpoint of other inputs. */
+  /** Called when an execution resumes from a checkpoint that was computed from different inputs. */
   onForeign: ((execution: ExecutionRecord) => void) | undefined;
-  /** Called with everything that an execution is given, when it starts. */
+  /** Called with an execution's full parameters when it starts. */
   onExecution: ((execution: Execution, node: NodeId) => void) | undefined;
   started = 0;
-  /** Executions that went on from a checkpoint. */
+  /** Number of executions that resumed from a checkpoint. */
   wentOn = 0;
-  /** Files that modules took as they are, though bits of them had changed without a trace. */
+  /** Number of input files that modules used despite undetectable bit rot. */
   believed = 0;
   readonly ended: Record<ExecutionEnd, number> = { finished: 0, stopped: 0, killed: 0 };
-  /** Executions of a module that was executed before, for whatever reason. */
+  /** Number of executions of modules that had been executed before. */
   repeated = 0;
   readonly #seen = new Set<string>();
-  /** What runs are known by here: parts of a cluster may call one by two ids. */
+  /**
+   * The canonical ID of each run. The two sides of a partition may know one run by different IDs.
+   */
   readonly #names = new Map<string, string>();
 
   readonly #succeeded = new Set<string>();
-  /** The cell that each part of a cluster was before the first parting. */
+  /** The original cell from which each successor cell descends. */
   readonly #origins = new Map<string, string>();
 
   descends(cell: CellId, from: CellId): void {
     this.#origins.set(cell, this.#origins.get(from) ?? from);
   }
 
-  /** Some cell has recorded it. */
+  /** Notes that some cell has recorded this module's success. */
   succeeded(work: Work): void {
     this.#succeeded.add(this.#workKey(work));
   }
@@ -82,7 +93,10 @@ export class Ledger {
     return this.#names.has(runId);
   }
 
-  /** @param ids that one cell knows the run by, its own first. */
+  /**
+   * Registers the IDs of a run.
+   * @param ids All IDs by which one cell knows the run, its own first.
+   */
   learn(ids: readonly RunId[], requestKey: string): void {
     const [own] = ids;
     if (own === undefined) return;
@@ -113,8 +127,8 @@ export class Ledger {
   }
 
   /**
-   * What a module allows counts when it is claimed: of those that were claimed before it. Who was claimed later may allow
-   * more, and begin earlier.
+   * Adds a holder of a limit key. A module's limit applies only to holders that were claimed before
+   * it, since a later claim may have a higher limit and start earlier.
    */
   #hold(key: string, opened: ExecutionRecord): void {
     const place = this.#limitPlace(opened.runId, key);
@@ -139,17 +153,20 @@ export class Ledger {
     if (this.#effects.get(module) === record) this.#effects.delete(module);
   }
 
-  /** Every execution so far. */
+  /** Yields every execution so far. */
   *records(): Generator<ExecutionRecord> {
     for (const same of this.#byFence.values()) yield* same;
   }
 
-  /** Executions under this fence; more than one would be a bug of the worker side. */
+  /** Returns the executions under this fence. More than one indicates a bug in the worker. */
   under(runId: RunId, fence: Fence): readonly ExecutionRecord[] {
     return this.#byFence.get(this.#fenceKey(runId, fence)) ?? [];
   }
 
-  /** By name: two parts of a cluster may have numbered the items of a run in another order. */
+  /**
+   * Modules are keyed by name, because the two sides of a partition may number a run's items
+   * differently.
+   */
   #workKey({ runId, name }: Work): string {
     return `${this.#names.get(runId) ?? runId}/${name}`;
   }
@@ -158,7 +175,10 @@ export class Ledger {
     return `${this.#names.get(runId) ?? runId}/${fence}`;
   }
 
-  /** Keys of two clusters that never were one have nothing to do with each other; the cell is the end of a run's id. */
+  /**
+   * Scopes a limit key to the run's original cell, since unrelated clusters do not share limits.
+   * The cell is the suffix of the run ID.
+   */
   #limitPlace(runId: RunId, key: string): string {
     const cell = runId.slice(runId.indexOf('-') + 1);
     return `${this.#origins.get(cell) ?? cell} ${key}`;

@@ -1,4 +1,7 @@
-/** `npm run sim`: one seed, a range of seeds, as many as fit into some minutes, a scenario, or somebody's own pipeline. */
+/**
+ * Entry point of `npm run sim`. It runs one seed, a range of seeds, a timed sweep, a scenario or a
+ * user's pipeline.
+ */
 import { writeFileSync } from 'node:fs';
 import { stderr, stdout } from '../src/terminal/standard-streams.ts';
 import { parseArguments, USAGE, type MainArguments } from './runner/arguments.ts';
@@ -91,7 +94,7 @@ async function main(): Promise<number> {
   return runPipeline(args, args.pipeline, print);
 }
 
-// Whoever reads the timeline through `head` has seen enough.
+// Exit quietly when the output is piped to a program such as `head` that closes it early.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code !== 'EPIPE') throw error;
   process.exit(EXIT_OK);

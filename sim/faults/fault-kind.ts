@@ -3,15 +3,18 @@ import type { Cluster } from '../cluster.ts';
 import type { Prng } from '../kernel/prng.ts';
 import type { FaultMix } from './faults.ts';
 
-/** What every kind of fault needs to happen. */
+/** The services that the injector provides to each kind of fault. */
 export interface FaultBench {
   readonly cluster: Cluster;
   readonly mix: FaultMix;
   readonly random: Prng;
-  /** Runs `action` later, unless the faults have stopped by then: what is broken at that moment stays so. */
+  /**
+   * Runs `action` after a delay, unless the fault phase has ended by then. Active faults then stay
+   * active.
+   */
   after(delayMs: number, action: () => void): void;
   count(kind: string): void;
-  /** How long there will still be faults, virtual ms. */
+  /** Returns the remaining duration of the fault phase in virtual ms. */
   remainingMs(): number;
 }
 
@@ -24,10 +27,10 @@ export interface FaultBench {
  */
 export type Injection = boolean | 'nothing' | { readonly hadOccasion: () => boolean };
 
-/** One kind: how often on average, and what it does. `inject` says whether it could. */
+/** A kind of fault: its mean interval and the function that attempts to inject it. */
 export interface FaultKind {
   readonly name: string;
-  /** 0 = never. */
+  /** Mean interval between two faults in ms; 0 disables the fault. */
   readonly everyMs: number;
   readonly inject: () => Injection;
 }

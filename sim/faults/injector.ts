@@ -1,4 +1,4 @@
-/** Injects the faults of a mix into a cluster, each kind on its own clock, and counts what it did. */
+/** Injects the faults of a mix into a cluster, each kind on its own schedule, and counts them. */
 import { BlobFaults } from './blob-faults.ts';
 import { CellFaults } from './cell-faults.ts';
 import type { Cluster } from '../cluster.ts';
@@ -13,19 +13,22 @@ import { drawPaths } from './partitions.ts';
 import type { Prng } from '../kernel/prng.ts';
 import { startResending } from './resending.ts';
 
-/** The first fault of each kind comes within this share of the time, so that every kind really happens. */
+/**
+ * The first fault of each kind occurs within this fraction of the fault phase, so that every kind
+ * happens.
+ */
 const FIRST_WITHIN = 0.6;
-/** The mean time before a fault that is not possible at the moment is tried again. */
+/** Mean delay before retrying a fault that cannot be injected now. */
 const AGAIN_MS = RETRY_MS_MAX / 1.5;
 
 export class FaultInjector implements FaultBench {
-  /** How often each kind happened; every kind that is switched on is there from the start, with 0. */
+  /** Number of occurrences of each kind. Every enabled kind starts with a count of 0. */
   readonly figures: Record<string, number> = {};
   readonly cluster: Cluster;
   readonly mix: FaultMix;
   readonly random: Prng;
   readonly #machines: MachineFaults;
-  /** The results of all attempts, for each kind that is switched on, until it has happened. */
+  /** The results of all attempts for each enabled kind, up to its first occurrence. */
   readonly #attempts = new Map<string, Set<Injection>>();
   #stopped = false;
   #endsAt = 0;
@@ -37,7 +40,7 @@ export class FaultInjector implements FaultBench {
     this.#machines = new MachineFaults(this);
   }
 
-  /** @param windowMs for how long there will be faults. */
+  /** @param windowMs Duration of the fault phase. */
   start(windowMs: number, parting?: PartingMix): void {
     this.#endsAt = this.cluster.kernel.now + windowMs;
     this.#machines.setClocks();
@@ -60,12 +63,18 @@ export class FaultInjector implements FaultBench {
       if (kind.everyMs > 0) this.#repeat(kind, windowMs);
   }
 
-  /** No further fault, and none that is under way ends by itself: whatever is broken stays so until somebody heals it. */
+  /**
+   * Stops injecting faults. Active faults no longer end by themselves and must be healed by the
+   * caller.
+   */
   stop(): void {
     this.#stopped = true;
   }
 
-  /** Returns the kinds that are switched on and never happened, though they had an occasion or were never even tried. */
+  /**
+   * Returns the enabled kinds that never happened although they had an occasion or were never
+   * attempted.
+   */
   neverFired(): string[] {
     const isMissed = (attempts: ReadonlySet<Injection>): boolean =>
       attempts.size === 0 ||

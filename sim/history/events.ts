@@ -1,6 +1,6 @@
 /**
- * The history of clients as data: what each asked, when, and what it was told. In the simulator it stays in memory; real
- * clients write it as JSON lines, one event a line, in the order in which the events happened.
+ * A client history: each request, its time and its reply. The simulator keeps it in memory. Real
+ * clients write it as JSON lines, one event per line, in chronological order.
  *
  * ```text
  * {"at":12.5,"client":"c1","op":7,"event":"invoke","call":{"type":"submit","key":"0198…"}}
@@ -18,7 +18,7 @@ export type RunSeen = Readonly<Omit<z.infer<typeof view>, 'modules'>> & {
 };
 export type Reply = Readonly<Exclude<z.infer<typeof reply>, { type: 'run' }>> | RunSeen;
 export type HistoryEvent =
-  /** `at`: ms on any clock that all events of one history share. */
+  /** `at` is in ms, on any clock that all events of the history share. */
   | {
       readonly at: number;
       readonly client: string;
@@ -41,22 +41,25 @@ export type HistoryEvent =
       readonly why: string;
     };
 
-/** One call with what came of it. Positions in the history, not times, say what came before what. */
+/**
+ * A call and its reply. Operations are ordered by their positions in the history, not by
+ * timestamps.
+ */
 export interface ClientOperation {
   readonly client: string;
   readonly op: number;
   readonly call: Call;
   readonly invokedAt: number;
   readonly invokedMs: number;
-  /** Undefined: outcome unknown. */
+  /** The reply, or undefined if the outcome is unknown. */
   readonly answer:
     | { readonly reply: Reply; readonly returnedAt: number; readonly returnedMs: number }
     | undefined;
 }
 
 /**
- * Several recorders on one clock as one history. What happened at the same instant of two recorders is taken as
- * overlapping: beginnings come first.
+ * Merges the histories of several recorders that share a clock. At equal timestamps invocations
+ * come first, so that the operations count as concurrent.
  */
 export function mergeHistories(histories: readonly (readonly HistoryEvent[])[]): HistoryEvent[] {
   if (histories.length === 1) return [...histories[0]!];
@@ -68,7 +71,10 @@ export function mergeHistories(histories: readonly (readonly HistoryEvent[])[]):
   );
 }
 
-/** @throws SyntaxError for an operation that ends without having begun, or begins or ends twice. */
+/**
+ * Pairs invocations with replies.
+ * @throws SyntaxError if an operation ends without starting, or starts or ends twice.
+ */
 export function operationsOf(events: readonly HistoryEvent[]): ClientOperation[] {
   const begun = new Map<string, ClientOperation>();
   const ended = new Set<string>();
@@ -102,7 +108,7 @@ export function operationsOf(events: readonly HistoryEvent[]): ClientOperation[]
   return [...begun.values()];
 }
 
-/** For people: `c1 at 12.5–14.1 ms: submit 0198… → accepted k3fd-…`. */
+/** Formats an operation, for example `c1 at 12.5–14.1 ms: submit 0198… → accepted k3fd-…`. */
 export function describeOperation({
   client,
   call: asked,

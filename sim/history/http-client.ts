@@ -1,6 +1,6 @@
 /**
- * A client of the node's HTTP API (docs/reference/api.md) whose calls are written down for the checker. For tests with
- * real processes:
+ * A client of the HTTP API that records its calls for the history checker. Tests with real
+ * processes use it like this:
  *
  * ```ts
  * const recorder = new Recorder({ now: () => performance.now(), sink: (line) => appendFileSync(file, `${line}\n`) });
@@ -18,15 +18,15 @@ import { runSeen, type RunShown } from './run-seen.ts';
 
 export interface HttpAnswer {
   readonly status: number;
-  /** Parsed JSON; a problem document if it is no success. */
+  /** The parsed JSON body; a problem document if the request failed. */
   readonly body: unknown;
 }
 
-/** How one node is asked. Rejects when the connection breaks or nobody answers in time. */
+/** Sends HTTP requests to one node. A request rejects if the connection breaks or times out. */
 export interface HttpNode {
   /**
-   * Names this process of this node: another text after each start. Undefined when different nodes may answer, as with
-   * the CLI's client; then stale reads promise nothing to each other.
+   * Identifies the node's current process and changes with each restart. Undefined if different
+   * nodes may answer, as with the CLI's client; stale reads then have no ordering guarantee.
    */
   readonly session?: string;
   ask(
@@ -37,7 +37,7 @@ export interface HttpNode {
   ): Promise<HttpAnswer>;
 }
 
-/** The CLI's client as a node: it asks whichever node answers, again and again, within one operation. */
+/** Wraps the CLI's client, which retries across nodes within one operation, as an `HttpNode`. */
 export function nodeOfClient(client: Client): HttpNode {
   return {
     async ask(method, path, body, headers = {}) {
@@ -56,7 +56,10 @@ export function nodeOfClient(client: Client): HttpNode {
   };
 }
 
-/** One client. It may have several operations under way; stale reads promise an order only to those that do not overlap. */
+/**
+ * A client whose operations are recorded. They may overlap, but stale reads are ordered only if
+ * they do not.
+ */
 export class RecordedClient {
   readonly name: string;
   readonly #recorder: Recorder;
@@ -67,7 +70,7 @@ export class RecordedClient {
     this.name = name;
   }
 
-  /** @param body of the request: `{spec}` or `{pipeline, file, params}`. */
+  /** @param body The request body: `{spec}` or `{pipeline, file, params}`. */
   submit(node: HttpNode, body: unknown, key: string): Promise<HttpAnswer> {
     return this.#call(
       node,
@@ -83,7 +86,7 @@ export class RecordedClient {
     );
   }
 
-  /** @param run whole run id. */
+  /** @param run The full run ID. */
   cancel(node: HttpNode, run: string, reason = ''): Promise<HttpAnswer> {
     return this.#call(
       node,
@@ -93,7 +96,7 @@ export class RecordedClient {
     );
   }
 
-  /** @param run whole run id. */
+  /** @param run The full run ID. */
   read(node: HttpNode, run: string, consistency: 'strong' | 'local'): Promise<HttpAnswer> {
     this.#changing += 1;
     const session = node.session ?? `any node ${this.#changing}`;
@@ -125,7 +128,9 @@ export class RecordedClient {
   }
 }
 
-/** @returns undefined when the answer does not say what happened. */
+/**
+ * Converts a response to a reply, or returns undefined if the response leaves the outcome unknown.
+ */
 function replyOf(
   call: Call,
   { status, body }: HttpAnswer,

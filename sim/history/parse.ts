@@ -1,8 +1,8 @@
-/** Reads a history that real clients wrote. */
+/** Parses a history file written by real clients. */
 import type { HistoryEvent } from './events.ts';
 import { event } from './schema.ts';
 
-/** @throws SyntaxError that names the line. */
+/** @throws SyntaxError with the number of the invalid line. */
 export function parseHistory(text: string): HistoryEvent[] {
   const events: HistoryEvent[] = [];
   for (const [index, line] of text.split('\n').entries()) {

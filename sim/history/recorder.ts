@@ -1,20 +1,26 @@
-/** Writes down what clients ask and are told, in the order in which it happens. */
+/** Records client requests and replies in chronological order. */
 import type { Call, HistoryEvent, Reply } from './events.ts';
 
 export interface RecorderInit {
-  /** ms, never going back: virtual time, or `performance.now()`. */
+  /** Returns a monotonic time in ms: virtual time or `performance.now()`. */
   readonly now: () => number;
-  /** Gets each event as one line of JSON when it happens, e.g. to append it to a file that survives a crash. */
+  /**
+   * Receives each event at once as a line of JSON, for example to append it to a file that survives
+   * a crash.
+   */
   readonly sink?: (line: string) => void;
-  /** Gets each event when it happens. */
+  /** Receives each event at once. */
   readonly onEvent?: (event: HistoryEvent) => void;
 }
 
-/** An operation under way. Ends once; what comes later is ignored, since its client was not there any more. */
+/**
+ * An operation in progress. Only its first completion is recorded, since the client has stopped
+ * waiting after that.
+ */
 export interface Pending {
   readonly call: Call;
   returned(reply: Reply): void;
-  /** The answer, or its absence, does not say whether the operation took effect. */
+  /** Records that it is unknown whether the operation took effect. */
   lost(why: string): void;
 }
 
@@ -31,7 +37,10 @@ export class Recorder {
     return this.#events;
   }
 
-  /** Call before the request leaves, so that the operation cannot take effect earlier than this. */
+  /**
+   * Records the start of an operation. Call it before sending the request, so that the operation
+   * cannot take effect earlier.
+   */
   invoke(client: string, call: Call): Pending {
     this.#operations += 1;
     const op = this.#operations;

@@ -1,44 +1,54 @@
 /**
- * S23, the sequential specification: what the answers to clients mean for one run, if each operation took effect at one
- * instant between its beginning and its end.
+ * The sequential specification of one run (S23). Each operation takes effect at one instant between
+ * its invocation and its reply.
  *
- * - **submit** with a request key makes the run, the first time. `duplicate: false` is told to at most one submit, the one
- *   that made it; every other is told the same run. (`duplicate: true` may be told to the one that made it: its node tried
- *   again for it.)
- * - **cancel** told `cancelled`: the run was live or cancelled, and is cancelled from then on; one with conditions may
- *   clean up first, and never succeeds. Told `final`: it has ended,
- *   perhaps by this very cancel, which its node tried twice. Told `unknownRun`: no such run was ever made.
- * - **read, strong**: exactly the state of that instant.
- * - **read, local**: a state of that instant or of any earlier one, never of a later one. A run only ever moves forward, so
- *   that is a lower bound. (What one session sees in a row is another rule, stale-reads.ts.)
- * - **result**: returns once the run has ended, with how.
+ * - **submit** creates the run the first time its request key is used. At most one submit, the one
+ *   that created the run, returns `duplicate: false`; all others return the same run. The creating
+ *   submit may also return `duplicate: true` if its node retried it.
+ * - **cancel** returns `cancelled` if the run was live or cancelled, and the run is cancelled from
+ *   then on. A run with conditions may clean up first, but never succeeds. It returns `final` if the
+ *   run has ended, possibly through a retry of this same cancel, and `unknownRun` if the run never
+ *   existed.
+ * - **strong read** returns exactly the state at that instant.
+ * - **local read** returns the state at that instant or an earlier one. Runs only move forward, so
+ *   the reply is a lower bound. (stale-reads.ts checks successive reads of one session.)
+ * - **result** returns the outcome once the run has ended.
  *
- * Between operations the run moves by itself, forward only: queued, running, then succeeded or failed (paused in between, whenever), and never cancelled
- * by itself (but for the sake of another run of its `concurrency` group, or of the same request in another cell); each module from open to its one result, and open again in a later generation when its files were lost. How far it has moved is learned when somebody looks.
+ * Between operations the run advances by itself: queued, running, then succeeded or failed, and it
+ * may be paused at any time in between. It is never cancelled spontaneously, except in favour of
+ * another run of its `concurrency` group or a duplicate in another cell. Each module goes from
+ * unfinished to one result, and is unfinished again in a later generation if its files were lost.
+ * The model learns of this progress only from replies.
  *
- * Holds within what a cell remembers of ended runs and of request keys (docs/reference/limits.md).
+ * The specification holds only while the cell retains the run and its request key.
  */
 import type { Call, Reply, RunSeen } from './events.ts';
 import type { Model } from './wgl.ts';
 
-/** `ended`: somebody was told `final`, which does not say how. */
+/** `ended` means that a cancel returned `final`, which does not reveal the outcome. */
 export type KnownPhase = RunSeen['phase'] | 'ended';
 
-/** What is known of the run at one point of an order. */
+/** The known state of the run at one point of a linearization. */
 export interface KnownRun {
-  /** '' while no answer has named it. */
+  /** The run ID, or '' until a reply has named it. */
   readonly run: string;
   readonly phase: KnownPhase;
-  /** '' = open as far as known; empty = nothing known. */
+  /**
+   * The result of each module, '' if it is not known to have finished. The list is empty if nothing
+   * is known.
+   */
   readonly modules: readonly string[];
-  /** It was cancelled, and cleans up. */
+  /** Set if the run was cancelled and is running its cleanup modules. */
   readonly isCancelled?: true;
 }
 
 const ABSENT = null;
 type State = KnownRun | typeof ABSENT;
 
-/** A run may be paused and resumed as long as it lives, and is then again what it was. */
+/**
+ * Orders the phases by progress. `paused` ranks lowest because a live run can be paused and resumed
+ * at any time.
+ */
 const rank: Readonly<Record<KnownPhase, number>> = {
   queued: 0,
   paused: 0,
@@ -53,7 +63,9 @@ export function isEnded(phase: KnownPhase): boolean {
   return rank[phase] === 2;
 }
 
-/** What a module looks like: its generation, and its result in that one, '' while it is open. */
+/**
+ * Splits a module's text into its generation and its result, which is '' while it is unfinished.
+ */
 function apart(text: string): { readonly generation: number; readonly result: string } {
   const [, generation, result] = /^#(\d+) (.*)$/.exec(text) ?? [];
   return generation === undefined
@@ -61,19 +73,24 @@ function apart(text: string): { readonly generation: number; readonly result: st
     : { generation: Number(generation), result: result ?? '' };
 }
 
-/** Can a module that looked like `before` look like `after` later? A generation has one result; a later one begins anew. */
+/**
+ * Whether a module can progress from `before` to `after`. Each generation has one result, and a
+ * later generation starts unfinished.
+ */
 function moduleReaches(before: string, after: string): boolean {
   const [a, b] = [apart(before), apart(after)];
   if (a.generation !== b.generation) return a.generation < b.generation;
   return a.result === '' || isSameResult(a.result, b.result);
 }
 
-/** The digest of one module's one result; two that tell different amounts agree as far as both tell. */
+/**
+ * Whether two result digests match. If one is less detailed, only their common prefix is compared.
+ */
 function isSameResult(a: string, b: string): boolean {
   return a === b || a.startsWith(`${b} `) || b.startsWith(`${a} `);
 }
 
-/** Can a run that looked like `before` look like `after` later (or at the same instant)? */
+/** Whether a run can progress from `before` to `after`, or the two are equal. */
 export function reaches(
   before: Pick<KnownRun, 'phase' | 'modules'>,
   after: Pick<KnownRun, 'phase' | 'modules'>,
@@ -88,7 +105,8 @@ export function reaches(
   )
     return false;
   if (before.modules.length === 0 || after.modules.length === 0) return true;
-  // The items of a list come in addition when it is known, and not when all has ended.
+  // `foreach` items are appended when their list becomes known, which cannot happen after all
+  // modules have finished.
   const more = after.modules.length - before.modules.length;
   const over = before.modules.every((module) => apart(module).result !== '');
   return (
@@ -97,7 +115,10 @@ export function reaches(
   );
 }
 
-/** Whether a run can have this view: it has ended exactly when its last module has, or later when one was cached: its files are looked for first. */
+/**
+ * Whether a view is consistent: a run ends exactly when its last module does, or later if the files
+ * of a cached module must be located first.
+ */
 export function isPossible({ phase, modules }: RunSeen): boolean {
   if (modules.length === 0) return true;
   const over = modules.every((module) => apart(module).result !== '');
@@ -107,7 +128,10 @@ export function isPossible({ phase, modules }: RunSeen): boolean {
   );
 }
 
-/** Both are true of the run at some time: what is known then. @returns undefined if they contradict each other. */
+/**
+ * Combines two observations of the run.
+ * @returns undefined if they contradict each other.
+ */
 function join(known: KnownRun, seen: RunSeen): KnownRun | undefined {
   const modules =
     known.modules.length === 0
@@ -135,11 +159,20 @@ function longer(a: string, b: string): string {
 }
 
 export interface RunModelInit {
-  /** The run was made by a client whose history is not here: it may exist from the start, and be cancelled at any time. */
+  /**
+   * Whether the run was submitted by a client outside this history. It may then exist from the
+   * start and be cancelled at any time.
+   */
   readonly foreign: boolean;
-  /** Another run of its group may cancel it at any time. @default false */
+  /**
+   * Whether another run of its group may cancel it at any time.
+   * @default false
+   */
   readonly replaceable?: boolean;
-  /** It lives on after a cancel, for its modules with conditions. @default false */
+  /**
+   * Whether the run continues after a cancel to run its conditional modules.
+   * @default false
+   */
   readonly cleansUp?: boolean;
 }
 
@@ -153,7 +186,7 @@ export function runModel({
     init: ABSENT,
     onlyForward: true,
     step(state, call, reply) {
-      // A run of others shows itself when it is first looked at.
+      // A run submitted outside this history comes into existence when it is first observed.
       const shows =
         foreign &&
         state === ABSENT &&
@@ -189,7 +222,10 @@ function submitted(state: State, reply: Reply | undefined): State | undefined {
   return named(state, reply.run);
 }
 
-/** The same run under the name that an answer gives it. */
+/**
+ * Assigns the run ID from a reply to the state, or returns undefined if the state has a different
+ * ID.
+ */
 function named(state: KnownRun, run: string): KnownRun | undefined {
   if (state.run === run) return state;
   return state.run === '' ? { ...state, run } : undefined;
@@ -226,7 +262,7 @@ function seen(
   if (reply.type !== 'run' || state === ABSENT || !isPossible(reply)) return undefined;
   const same = named(state, run);
   if (same === undefined) return undefined;
-  // Nothing but a cancel cancels, or another run of the same group or request.
+  // A run is cancelled only by a cancel, or in favour of another run of the same group or request.
   const isWanted = mayBeCancelled || same.isCancelled === true || reply.twin === true;
   if (reply.phase === 'cancelled' && !isEnded(same.phase) && !isWanted) return undefined;
   if (reply.phase === 'succeeded' && same.isCancelled === true) return undefined;

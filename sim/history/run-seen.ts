@@ -1,9 +1,9 @@
-/** What a view of a run says that must never be taken back. */
+/** Extracts from a run's view the facts that later views must never contradict. */
 import { beginsAs } from '../../src/core/cell/spec/sentences.ts';
 import { Hasher } from '../../src/core/lib/hash.ts';
 import type { RunSeen } from './events.ts';
 
-/** The part of a run's view, over HTTP or in the process, that the specification speaks of. */
+/** The fields of a run's view, from HTTP or in-process, that the specification covers. */
 export interface RunShown {
   readonly phase: RunSeen['phase'];
   readonly reason?: string;
@@ -28,7 +28,11 @@ export function runSeen({ phase, reason = '', moduleList }: RunShown): RunSeen {
   };
 }
 
-/** In later generations `#` and which one before it. '' while open, else phase, fence of the execution that counts, and a hash of its values unless they are (or were) left out. */
+/**
+ * Returns '' for an unfinished module. Otherwise returns its phase, the fence of the accepted
+ * execution, and a hash of its values if the view includes them. Generations after the first add
+ * the prefix `#N`.
+ */
 function moduleResult(module: RunShown['moduleList'][number]): string {
   const { generation = 1 } = module;
   const result = resultOf(module);

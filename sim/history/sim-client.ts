@@ -1,4 +1,6 @@
-/** One client in the simulator: asks a node's runtime and has everything that it asks and is told written down. */
+/**
+ * A simulated client, which calls a node's runtime directly and records every request and reply.
+ */
 import { findRun } from '../../src/core/cell/state/accessors.ts';
 import { hasConditions } from '../../src/core/cell/state/conditions.ts';
 import { isRunFinal } from '../../src/core/cell/state/state.ts';
@@ -16,12 +18,12 @@ export interface KnownRun {
   readonly run: RunNumber;
 }
 
-/** Either an error or what was asked for. */
+/** A callback that receives either an error or a value. */
 export type Told<T> = (error: SkeinError | undefined, value?: T) => void;
 
 export const CANCEL_REASON = 'the client changed its mind';
 
-/** Every method returns false, and nothing is recorded, when the node is down: nobody listens there. */
+/** A recorded client. If the node is down, every method returns false and records nothing. */
 export class SimClient {
   readonly name: string;
   readonly #recorder: Recorder;
@@ -47,7 +49,10 @@ export class SimClient {
     );
   }
 
-  /** For the history it is a submit like any other. Whether the run has a group, or conditions, is not looked up. */
+  /**
+   * Reruns a run, which is recorded as an ordinary submit. The run is assumed to have a group and
+   * conditions.
+   */
   rerun(
     node: SimNode,
     before: KnownRun,
@@ -96,7 +101,7 @@ export class SimClient {
     );
   }
 
-  /** Waits for the end of the run, as told by the events of this node. */
+  /** Waits for the run to end by following its events on this node. */
   result(node: SimNode, known: KnownRun, ended: () => void): boolean {
     const { runId } = known;
     const run = numberAt(node, known);
@@ -125,7 +130,8 @@ export class SimClient {
     if (incarnation === undefined) return false;
     const pending = this.#recorder.invoke(this.name, call);
     const { process, runtime } = incarnation;
-    // Each cell has an order of its own, and from the first word of a merge two of them answer for one run.
+    // Each cell has its own order of operations, and once a merge starts two cells answer for one
+    // run. Replies from the other cell therefore count as unknown.
     const returned = (reply: Reply): void =>
       isForeign(runtime, call) ? pending.lost('told by another cell') : pending.returned(reply);
     process.run(() => ask(runtime, { ...pending, returned }));
@@ -133,7 +139,10 @@ export class SimClient {
   }
 }
 
-/** What a run is called at this node. One in a cell that has not taken it in knows nothing of it (PROTOCOL §7). */
+/**
+ * Returns the run's number on this node, or undefined if the node's cell has not imported the run.
+ * See docs/internals/merges.md.
+ */
 export function numberAt(
   { runtime, replica }: SimNode,
   { runId, run }: KnownRun,
@@ -147,7 +156,7 @@ function isForeign(runtime: NodeRuntime, call: Call): boolean {
   return call.type !== 'submit' && !call.run.endsWith(`-${runtime.cell}`);
 }
 
-/** One process of one node. */
+/** Returns an identifier of the node's current process. */
 function sessionOf(node: SimNode): string {
   return `${node.name}.${node.boot}`;
 }

@@ -1,6 +1,6 @@
 /**
- * S23, second half: what one client sees through one process of one node never goes back, even where the node may answer
- * from a copy that is behind.
+ * The second half of S23: successive reads by one client from one node process never go backwards,
+ * even though the node may answer from a stale replica.
  */
 import { describeOperation, type ClientOperation, type RunSeen } from './events.ts';
 import { reaches } from './run-model.ts';
@@ -9,11 +9,14 @@ interface LocalRead {
   readonly operation: ClientOperation;
   readonly invokedAt: number;
   readonly returnedAt: number;
-  /** Undefined: the run was not known. */
+  /** The reply, or undefined if the run was not found. */
   readonly seen: RunSeen | undefined;
 }
 
-/** @returns a sentence for each read that shows less than one that had ended before it began. */
+/**
+ * Returns a message for each read that shows an older state than a read that finished before it
+ * started.
+ */
 export function staleReadProblems(operations: readonly ClientOperation[]): string[] {
   const problems: string[] = [];
   for (const reads of Map.groupBy(operations.flatMap(localRead), ({ operation }) =>
@@ -21,7 +24,7 @@ export function staleReadProblems(operations: readonly ClientOperation[]): strin
   ).values()) {
     const ended = reads.toSorted((a, b) => a.returnedAt - b.returnedAt);
     let done = 0;
-    // What all reads that had returned before this one began have shown, the furthest of it.
+    // The most advanced of the reads that returned before the current one started.
     let furthest: LocalRead | undefined;
     for (const read of reads.toSorted((a, b) => a.invokedAt - b.invokedAt)) {
       for (; done < ended.length && ended[done]!.returnedAt < read.invokedAt; done += 1)

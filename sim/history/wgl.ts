@@ -1,54 +1,67 @@
 /**
- * Is a concurrent history linearizable? The search of Wing & Gong with Lowe's memory of configurations that were tried,
- * as Knossos and porcupine do it: take, among the operations that had begun before the first unfinished one returned, any
- * one that the sequential model allows next; go back when one returns that has not been placed.
+ * Checks a concurrent history for linearizability with Wing & Gong's search and Lowe's memoisation,
+ * as Knossos and porcupine do. The search picks any operation that started before the earliest
+ * unplaced return and that the model allows next. It backtracks when it reaches the return of an
+ * unplaced operation.
  *
- * In a model that only moves forward, an operation that leaves the state as it is can be placed at once, and no other order
- * is ever better: whatever is possible without it is possible after it. So the search never goes back to it for another
- * choice. Most operations of most histories are of this kind (reads); else they are tried in every order.
+ * In a model that only moves forward, an operation that leaves the state unchanged can be placed at
+ * once, because everything that is possible without it is still possible after it. The search never
+ * backtracks over such operations. That matters because most operations are reads, which would
+ * otherwise be tried in every order.
  *
- * An operation whose outcome nobody saw may have taken effect at any moment after it began, or never: it has no return,
- * so the search may place it anywhere later and is done when all the others are placed.
+ * An operation with unknown outcome may have taken effect at any time after its start, or never. It
+ * has no return, so the search may place it anywhere later, and finishes when all other operations
+ * are placed.
  */
 
 /** The sequential specification of one object. States are immutable. */
 export interface Model<State, Input, Output> {
   readonly init: State;
   /**
-   * @param output undefined when nobody saw the answer: every answer is possible then.
-   * @returns the state after it, or undefined when `output` cannot be the answer in this state.
+   * Applies an operation.
+   * @param output The reply, or undefined if it is unknown and any reply is possible.
+   * @returns The next state, or undefined if `output` is impossible in this state.
    */
   step(state: State, input: Input, output: Output | undefined): State | undefined;
   /**
-   * Nothing is ever undone: an operation that changes nothing in one state changes nothing in any state that comes after it.
-   * (A register is not like that: to write what is there already matters if somebody else writes in between.)
+   * Whether an operation that has no effect in one state also has none in any later state. This is
+   * false for a register: rewriting the current value matters if another write comes in between.
    */
   readonly onlyForward: boolean;
-  /** Equality and hash in one: equal text ⇔ equal state. Also what people are shown. */
+  /** Returns a string that is equal exactly for equal states. It is also shown in explanations. */
   key(state: State): string;
 }
 
-/** Times are on any scale; only their order counts. What ends when another begins is taken as overlapping it. */
+/**
+ * An operation of the history. Only the order of the times matters. An operation that ends when
+ * another starts overlaps it.
+ */
 export interface Operation<Input, Output> {
   readonly input: Input;
   readonly invokedAt: number;
-  /** Undefined: outcome unknown. */
+  /** The reply, or undefined if the outcome is unknown. */
   readonly outcome: { readonly output: Output; readonly returnedAt: number } | undefined;
 }
 
 export interface WglLimits {
-  /** Configurations (set of placed operations, state) to look at before giving up. @default 1,000,000 */
+  /**
+   * Maximum number of configurations (placed operations plus state) to visit.
+   * @default 1,000,000
+   */
   readonly visitedMax?: number;
-  /** Asked now and then; true ends the search as unknown. For limits of wall time. */
+  /**
+   * Polled periodically to enforce a time limit. Returning true ends the search with the verdict
+   * `unknown`.
+   */
   readonly expired?: () => boolean;
 }
 
 export interface Explanation {
-  /** Positions of operations: an order of the history up to just before `blocked` returned. */
+  /** Indexes of the operations in a valid order, up to just before `blocked` returned. */
   readonly prefix: readonly number[];
-  /** Key of the state after the prefix. */
+  /** Key of the state after `prefix`. */
   readonly state: string;
-  /** Whose return makes the history impossible: with it in the set, no order of the operations is legal. */
+  /** Index of the operation whose return makes every order invalid. */
   readonly blocked: number;
 }
 
@@ -56,14 +69,14 @@ export type WglResult =
   | {
       readonly verdict: 'ok';
       readonly visited: number;
-      /** A legal order; operations of unknown outcome only where they took effect. */ readonly order: readonly number[];
+      /** A valid order. It includes operations with unknown outcome only if they took effect. */ readonly order: readonly number[];
     }
   | { readonly verdict: 'violation'; readonly visited: number; readonly explanation: Explanation }
-  /** The limits were reached first. */
+  /** The search reached a limit before it found a verdict. */
   | { readonly verdict: 'unknown'; readonly visited: number };
 
 const VISITED_MAX = 1_000_000;
-/** Configurations between two looks at the clock. */
+/** Number of configurations visited between two calls of `expired`. */
 const EXPIRY_EVERY = 1024;
 
 export function checkLinearizable<State, Input, Output>(
@@ -80,7 +93,10 @@ interface Placed<State> {
   readonly keyBefore: string;
 }
 
-/** Entries: operation i begins at entry 2i and returns at 2i + 1, linked in order of time; the last one is the head. */
+/**
+ * The search state. Operation i starts at entry 2i and returns at entry 2i + 1. The entries form a
+ * linked list in time order, whose head is the last index.
+ */
 class Search<State, Input, Output> {
   readonly #model: Model<State, Input, Output>;
   readonly #operations: readonly Operation<Input, Output>[];
@@ -88,13 +104,13 @@ class Search<State, Input, Output> {
   readonly #next: Int32Array;
   readonly #previous: Int32Array;
   readonly #head: number;
-  /** Bit i: operation i is placed. */
+  /** Bit i is set if operation i is placed. */
   readonly #bits: Uint32Array;
   readonly #tried = new Set<string>();
   readonly #stack: Placed<State>[] = [];
-  /** Order of time of each return. */
+  /** Position of each operation's return in time order. */
   readonly #rank: Int32Array;
-  /** Operations with a known outcome that are not placed yet. */
+  /** Number of unplaced operations with a known outcome. */
   #open = 0;
   #state: State;
   #key: string;
@@ -130,7 +146,7 @@ class Search<State, Input, Output> {
       entries.push({ entry: 2 * i + 1, time: outcome.returnedAt });
       this.#open += 1;
     }
-    // At one instant, beginnings before returns.
+    // At equal times, invocations sort before returns.
     entries.sort((a, b) => a.time - b.time || (a.entry & 1) - (b.entry & 1) || a.entry - b.entry);
     let last = this.#head;
     for (const [rank, { entry }] of entries.entries()) {
@@ -155,7 +171,7 @@ class Search<State, Input, Output> {
           return { verdict: 'unknown', visited };
         continue;
       }
-      // Whoever returns here should have been placed before.
+      // The operation that returns here should already have been placed, so backtrack.
       this.#blockedBy(entry >> 1);
       const undone = this.#undoChoice();
       if (undone === undefined)
@@ -175,7 +191,7 @@ class Search<State, Input, Output> {
     if (after === undefined) return false;
     const key = this.#model.key(after);
     const changes = key !== this.#key;
-    // Without an answer and without an effect it need not have happened.
+    // An operation with unknown outcome and no effect need not be placed at all.
     if (!changes && outcome === undefined) return false;
     this.#bits[i >> 5]! ^= 1 << (i & 31);
     if ((changes || !this.#model.onlyForward) && !this.#isNew(key)) {
@@ -191,7 +207,7 @@ class Search<State, Input, Output> {
     return true;
   }
 
-  /** What is placed now, with this state: a configuration that was not tried before? */
+  /** Records the current configuration and returns whether it is new. */
   #isNew(key: string): boolean {
     let first = 0;
     while (this.#bits[first] === 0xffff_ffff) first += 1;
@@ -202,7 +218,10 @@ class Search<State, Input, Output> {
     return this.#tried.add(configuration).size > size;
   }
 
-  /** Takes back what was placed last that changed the state, and all after it. @returns which. */
+  /**
+   * Backtracks through the most recent real choice.
+   * @returns That operation, or undefined if no choice is left.
+   */
   #undoChoice(): number | undefined {
     for (;;) {
       const last = this.#stack.pop();
@@ -224,7 +243,10 @@ class Search<State, Input, Output> {
     this.#relink(2 * i);
   }
 
-  /** Everything that returned earlier was placed; the latest such moment of the whole search is what cannot be. */
+  /**
+   * Records a dead end. The latest return that the search ever got stuck on is reported as the
+   * explanation.
+   */
   #blockedBy(operation: number): void {
     if (this.#best !== undefined && this.#rank[operation]! <= this.#rank[this.#best.blocked]!)
       return;

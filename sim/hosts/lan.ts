@@ -1,14 +1,14 @@
 /**
- * Several hosts on one switch, made of Linux network namespaces: each host has its own address and its own loopback, and
- * whatever runs in it believes that it is alone on a machine. The switch is a bridge in a namespace of its own, so that
- * nothing of this is seen, or filtered, by the machine itself.
+ * A LAN built from Linux network namespaces. Each host has its own address and loopback interface,
+ * so its processes behave as on a separate machine. The switch is a bridge in its own namespace, so
+ * the real machine neither sees nor filters the traffic.
  *
  * ```ts
  * const lan = makeLan(3);
  * const [a, b, c] = lan.hosts;
  * spawn(a.prefix[0], [...a.prefix.slice(1), 'node', 'dist/node.js']);
- * lan.cut([a], [b]);        // both ways; what they send to c arrives
- * lan.mute([c], [a, b]);    // c hears them, they do not hear c
+ * lan.cut([a], [b]);        // blocks both directions; both still reach c
+ * lan.mute([c], [a, b]);    // c receives from a and b but cannot send to them
  * lan.heal();
  * lan.end();
  * ```
@@ -20,18 +20,18 @@ import { ownPrefix, removeAbandoned, removeOwn } from './owner.ts';
 import { attempt, run } from './shell.ts';
 
 export interface LanHost {
-  /** h0, h1, … */
+  /** The host's name: h0, h1, … */
   readonly name: string;
   readonly namespace: string;
-  /** IPv4 on `eth0`, its only interface but `lo`. */
+  /** IPv4 address of `eth0`, the host's only interface besides `lo`. */
   readonly address: string;
-  /** Put before a command: it then runs on this host. The process id stays that of the command. */
+  /** Command prefix that runs a program on this host, without changing its process ID. */
   readonly prefix: readonly string[];
 }
 
 const HOSTS_MAX = 200;
 const NETWORK = '10.77.0';
-/** The bridge port of host n is `p<n>`. */
+/** The nftables rules of the switch. The bridge port of host n is `p<n>`. */
 const RULES = `table bridge skein {
   set cut { type ifname . ifname; }
   chain forward { type filter hook forward priority 0; iifname . oifname @cut drop; }
@@ -43,7 +43,7 @@ process.on('exit', () => {
   for (const lan of living) lan.end();
 });
 
-/** @throws Error when this machine does not allow it (`lanProblem` says so beforehand). */
+/** @throws Error if this machine cannot create namespaces. Call `lanProblem` to check first. */
 export function makeLan(size: number): Lan {
   if (size < 1 || size > HOSTS_MAX)
     throw new RangeError(`a LAN has 1 to ${HOSTS_MAX} hosts, not ${size}`);
@@ -60,7 +60,7 @@ export function makeLan(size: number): Lan {
   return lan;
 }
 
-/** Why no LAN can be made here, found by making a small one; false = it can. */
+/** Tries to create a small LAN. Returns the reason if that fails, or false if it works. */
 export function lanProblem(): string | false {
   if (process.platform !== 'linux') return 'network namespaces need Linux';
   for (const [command, option] of [
@@ -83,7 +83,7 @@ export function lanProblem(): string | false {
 export class Lan {
   readonly name: string;
   readonly hosts: readonly LanHost[];
-  /** `p0 . p1`: no frame goes from host 0 to host 1. */
+  /** Blocked directions. `p0 . p1` drops all frames from host 0 to host 1. */
   readonly #cuts = new Set<string>();
 
   constructor(name: string, size: number) {
@@ -105,7 +105,7 @@ export class Lan {
 
   start(): void {
     run('ip', ['netns', 'add', this.#switch]);
-    // Without snooping multicast goes to every port, as on the switch of a home.
+    // Without snooping, multicast reaches every port, as on a home switch.
     this.#ip(this.#switch, [
       'link set lo up',
       'link add name sw type bridge mcast_snooping 0 stp_state 0',
@@ -119,7 +119,7 @@ export class Lan {
         `link set p${index} master sw`,
         `link set p${index} up`,
       ]);
-      // No duplicate address detection: a host has its addresses at once.
+      // Disable duplicate address detection, so that addresses are usable at once.
       run('ip', [
         'netns',
         'exec',
@@ -151,20 +151,22 @@ export class Lan {
 
   // ── Faults ─────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Nothing goes between these and those, in both directions. Silent: nobody is told, as when a switch fails. */
+  /**
+   * Silently drops all traffic between the two groups in both directions, as a failed switch would.
+   */
   cut(these: readonly LanHost[], those: readonly LanHost[]): void {
     this.#drop(these, those);
     this.#drop(those, these);
     this.#apply();
   }
 
-  /** What these send does not reach those; the other direction works. */
+  /** Drops traffic from `these` to `those`. The other direction still works. */
   mute(these: readonly LanHost[], those: readonly LanHost[] = this.others(...these)): void {
     this.#drop(these, those);
     this.#apply();
   }
 
-  /** These hear nothing of what those send; they are still heard. */
+  /** Drops traffic from `those` to `these`. The other direction still works. */
   deafen(these: readonly LanHost[], those: readonly LanHost[] = this.others(...these)): void {
     this.mute(those, these);
   }
@@ -174,8 +176,9 @@ export class Lan {
   }
 
   /**
-   * The host's own firewall answers every TCP packet with a reset, coming and going: connections break at once on both
-   * sides and new ones are refused, while all processes live. Not for its loopback.
+   * Makes the host's firewall answer every TCP packet on `eth0` with a reset, in both directions.
+   * Connections break at once on both sides and new ones are refused, while all processes keep
+   * running.
    */
   reset(host: LanHost): void {
     this.#filter(
@@ -185,7 +188,10 @@ export class Lan {
     );
   }
 
-  /** The same for the host itself only: its connections break, the other sides are told nothing and wait for answers. */
+  /**
+   * Breaks the host's TCP connections on its own side only. Its peers are not notified and keep
+   * waiting.
+   */
   forget(host: LanHost): void {
     this.#filter(
       host,
@@ -194,12 +200,15 @@ export class Lan {
     );
   }
 
-  /** The cable is out: the interface of the host itself says so. */
+  /** Unplugs the host's cable, so that its interface reports no carrier. */
   unplug(host: LanHost): void {
     this.#ip(this.#switch, [`link set ${this.#port(host)} down`]);
   }
 
-  /** The host gets another address, as from another lease or network; its old one is nobody's. @returns the host as it is now. */
+  /**
+   * Gives the host a new address, as after a new DHCP lease. The old address becomes unused.
+   * @returns The updated host.
+   */
   move(host: LanHost): LanHost {
     const address = host.address.replace(/\d+$/, (last) =>
       String((Number(last) + HOSTS_MAX / 2) % HOSTS_MAX),
@@ -212,7 +221,10 @@ export class Lan {
     return { ...host, address };
   }
 
-  /** A second interface with an address of its own choice, e.g. that of a container bridge, which every machine has alike. */
+  /**
+   * Adds a second interface with the given address, such as a container bridge that has the same
+   * address on every machine.
+   */
   addInterface(host: LanHost, name: string, address: string): void {
     this.#ip(host.namespace, [
       `link add ${name} type veth peer name ${name}-end`,
@@ -222,12 +234,18 @@ export class Lan {
     ]);
   }
 
-  /** The host has nothing but the IPv6 address that its network card gives itself, as laptops on one cable. */
+  /**
+   * Removes all addresses except the link-local IPv6 one, as on laptops connected by a direct
+   * cable.
+   */
   takeAddresses(host: LanHost): void {
     this.#ip(host.namespace, ['addr flush dev eth0 scope global']);
   }
 
-  /** IPv6 instead of IPv4. @returns the host as it is now. */
+  /**
+   * Replaces the host's IPv4 address with an IPv6 address.
+   * @returns The updated host.
+   */
   takeIp4(host: LanHost): LanHost {
     this.takeAddresses(host);
     const address = host.address.replace(/^.*\./, 'fd77::');
@@ -236,8 +254,9 @@ export class Lan {
   }
 
   /**
-   * A cable between two hosts, beside the switch: its ends are network cards of this name.
-   * @param network first three numbers of their IPv4 addresses; without it the cards have what they give themselves by IPv6.
+   * Connects two hosts with a direct cable, whose interfaces are both called `name`.
+   * @param network The first three octets of their IPv4 addresses. By default they have only
+   * link-local IPv6 addresses.
    */
   connect(one: LanHost, other: LanHost, name: string, network?: string): void {
     this.#ip(one.namespace, [
@@ -261,7 +280,7 @@ export class Lan {
     }
   }
 
-  /** Ends all cuts and resets, plugs all cables in. */
+  /** Removes all partitions and firewall rules and plugs in all cables. */
   heal(): void {
     this.#cuts.clear();
     this.#apply();
@@ -271,14 +290,17 @@ export class Lan {
     }
   }
 
-  /** A disk of this size, empty; it goes with the LAN. @returns its folder. */
+  /**
+   * Mounts an empty disk of this size, which is removed with the LAN.
+   * @returns Its directory.
+   */
   smallDisk(sizeBytes: number): string {
     const folder = mkdtempSync(join(tmpdir(), `${this.name}-disk-`));
     run('mount', ['-t', 'tmpfs', '-o', `size=${sizeBytes},mode=0700`, this.name, folder]);
     return folder;
   }
 
-  /** Ends what still runs on the hosts and removes all that was made. */
+  /** Kills all processes on the hosts and removes the LAN's namespaces and mounts. */
   end(): void {
     living.delete(this);
     removeOwn(this.name);
@@ -303,7 +325,10 @@ export class Lan {
           this.#cuts.add(`"${this.#port(one)}" . "${this.#port(other)}"`);
   }
 
-  /** In one transaction: a split begins for all at the same moment. */
+  /**
+   * Updates the rules in one transaction, so that a partition starts at the same time for all
+   * hosts.
+   */
   #apply(): void {
     const add =
       this.#cuts.size === 0 ? '' : `add element bridge skein cut { ${[...this.#cuts].join(', ')} }`;

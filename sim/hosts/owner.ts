@@ -1,19 +1,24 @@
 /**
- * Whose namespaces and mounts these are. Names carry the process that made them, so that runs beside each other do not
- * meet, and the next run can remove what a killed one has left behind, and nothing else.
+ * Tracks which process owns each namespace and mount. Names include the creating process, so that
+ * concurrent test runs do not collide and a later run can remove exactly what a killed run left
+ * behind.
  */
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { attempt } from './shell.ts';
 
 const PREFIX = 'skein-lan';
 const NAME = new RegExp(`^${PREFIX}-(\\d+)-(\\d+)(?:-|$)`);
-/** Where `ip netns` keeps its names. */
+/** The directory in which `ip netns` keeps its names. */
 const NAMESPACES = '/run/netns';
 
-/** Changes when a process id is used again. @returns undefined when there is no such process. */
+/**
+ * Returns the start time of a process, which distinguishes reused process IDs, or undefined if it
+ * does not exist.
+ */
 function startOf(pid: number): string | undefined {
   try {
-    // The name of the program is in brackets and may hold anything; the start time is the 20th word after it.
+    // The program name is in parentheses and may contain anything. The start time is the 20th field
+    // after it.
     return readFileSync(`/proc/${pid}/stat`, 'utf8')
       .replace(/^.*\) /s, '')
       .split(' ')[19];
@@ -22,7 +27,7 @@ function startOf(pid: number): string | undefined {
   }
 }
 
-/** Beginning of all names that this process gives. */
+/** Returns the prefix of all names that this process creates. */
 export function ownPrefix(): string {
   return `${PREFIX}-${process.pid}-${startOf(process.pid) ?? '0'}`;
 }
@@ -40,7 +45,7 @@ function namespaces(): string[] {
   }
 }
 
-/** Mounts of tmpfs with the name under which they were mounted. */
+/** Returns the tmpfs mounts of all LANs, with their source names. */
 function mounts(): { readonly name: string; readonly path: string }[] {
   const lines = readFileSync('/proc/mounts', 'utf8').split('\n');
   return lines
@@ -57,12 +62,15 @@ function endProcesses(namespace: string): void {
     try {
       process.kill(Number(pid), 'SIGKILL');
     } catch {
-      // It has ended by itself.
+      // The process has already exited.
     }
   }
 }
 
-/** Ends the processes in these namespaces, removes these and the mounts of that name with their folders. With a namespace all that is in it goes: interfaces, rules. */
+/**
+ * Kills the processes in the matching namespaces, then deletes the namespaces (with their
+ * interfaces and rules) and the matching mounts and directories.
+ */
 function remove(isMeant: (name: string) => boolean): string[] {
   const meant = namespaces().filter(isMeant);
   for (const name of meant) endProcesses(name);
@@ -73,12 +81,15 @@ function remove(isMeant: (name: string) => boolean): string[] {
   return [...meant, ...mounted.map(({ path }) => path)];
 }
 
-/** @param prefix of names, as `ownPrefix()` and what follows it. */
+/** @param prefix A name prefix that starts with `ownPrefix()`. */
 export function removeOwn(prefix: string): void {
   remove((name) => name === prefix || name.startsWith(`${prefix}-`));
 }
 
-/** Removes what processes have left that do not live any more. @returns names of it. */
+/**
+ * Removes the namespaces and mounts of processes that no longer exist.
+ * @returns Their names.
+ */
 export function removeAbandoned(): string[] {
   return remove(isAbandoned);
 }

@@ -1,4 +1,4 @@
-/** Commands of the system, run to their end one after the other: a LAN is made of a few dozen of them. */
+/** Runs system commands synchronously. Creating a LAN takes only a few dozen of them. */
 import { spawnSync } from 'node:child_process';
 
 const COMMAND_MS = 20_000;
@@ -6,7 +6,7 @@ const COMMAND_MS = 20_000;
 export interface Ran {
   readonly code: number;
   readonly stdout: string;
-  /** What it said on stderr, or why it could not be started. */
+  /** The command's stderr, or the reason why it could not be started. */
   readonly problem: string;
 }
 
@@ -19,7 +19,10 @@ export function attempt(command: string, args: readonly string[], input = ''): R
   return { code: status ?? 1, stdout: stdout ?? '', problem: (error?.message ?? stderr).trim() };
 }
 
-/** @throws Error that quotes the command and what it said. */
+/**
+ * Runs a command and returns its stdout.
+ * @throws Error with the command and its stderr if it fails.
+ */
 export function run(command: string, args: readonly string[], input = ''): string {
   const { code, stdout, problem } = attempt(command, args, input);
   if (code !== 0)

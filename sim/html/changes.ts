@@ -1,6 +1,6 @@
 /**
- * A list of changes that does not grow for ever: when it is full its oldest part is folded into one last value per
- * thing, so that the newest part, where a violation is, can always be replayed.
+ * A bounded list of changes. When it is full, the oldest changes are folded into one last value per
+ * key, so that the newest part, which contains any violation, can always be replayed.
  */
 
 export class Changes<T extends readonly [time: number, ...rest: unknown[]]> {
@@ -10,7 +10,10 @@ export class Changes<T extends readonly [time: number, ...rest: unknown[]]> {
   readonly #keyOf: ((change: T) => string | number) | undefined;
   readonly #base = new Map<string | number, T>();
 
-  /** @param keyOf which thing it is that changes; without it, what is dropped is gone. */
+  /**
+   * @param keyOf Identifies the item that a change applies to. Without it, dropped changes are
+   * simply lost.
+   */
   constructor(max: number, keyOf?: (change: T) => string | number) {
     this.#max = max;
     this.#keyOf = keyOf;
@@ -25,12 +28,14 @@ export class Changes<T extends readonly [time: number, ...rest: unknown[]]> {
     return this.#dropped;
   }
 
-  /** Everything that happened from here on is in the list; before it something is missing. 0 while nothing was dropped. */
+  /** The time from which the list is complete, or 0 if nothing was dropped. */
   get completeFrom(): number {
     return this.#dropped === 0 ? 0 : (this.#list[0]?.[0] ?? 0);
   }
 
-  /** What held at `fromMs`, dated to it, and every change since. */
+  /**
+   * Returns each item's value at `fromMs`, stamped with that time, followed by all later changes.
+   */
   since(fromMs: number): T[] {
     let first = 0;
     while (first < this.#list.length && (this.#list[first] as T)[0] < fromMs) first += 1;

@@ -1,7 +1,10 @@
-/** What a page holds of a simulation: lists of changes, as small as plain JSON allows. Times are virtual ms. */
+/**
+ * The data embedded in an HTML report: lists of changes, as compact as plain JSON allows. Times are
+ * virtual ms.
+ */
 import type { EventKind } from '../timeline/events.ts';
 
-/** Positions are the codes in `NodeChange`. */
+/** The tuples below encode each of these values as its index in the list. */
 export const NODE_STATES = ['down', 'up', 'paused'] as const;
 export const NODE_ROLES = ['seeking', 'worker', 'standby', 'voter', 'candidate', 'leader'] as const;
 export const LINK_STATES = ['open', 'cut', 'clogged'] as const;
@@ -38,7 +41,10 @@ export const EVENT_KINDS = [
   'violation',
 ] as const satisfies readonly EventKind[];
 
-/** Index into `ReplayData.cells`; -1 = in none. */
+/**
+ * A change of a node's state. `cell` is an index into `ReplayData.cells`, or -1 if the node is in
+ * no cell.
+ */
 export type NodeChange = readonly [
   time: number,
   node: number,
@@ -48,7 +54,7 @@ export type NodeChange = readonly [
   cell: number,
   commitIndex: number,
 ];
-/** What `from` sends to `to`. */
+/** A change of the link's state in the direction from `from` to `to`. */
 export type LinkChange = readonly [time: number, from: number, to: number, state: number];
 export type ModuleChange = readonly [
   time: number,
@@ -80,26 +86,29 @@ export interface RunData {
   }[];
 }
 
-/** Messages per span of time, in steps of a factor 2: '0' none, '1' one, '2' two or three, … */
+/**
+ * Message counts per time span. `pairs` uses one digit per span on a log2 scale: '0' none, '1' one,
+ * '2' two or three, …
+ */
 export interface TrafficData {
   readonly spanMs: number;
   readonly total: readonly number[];
-  /** Per directed pair, at `from * nodes + to`; empty with many nodes. */
+  /** One string per direction, indexed by `from * nodes + to`. Empty for large clusters. */
   readonly pairs: readonly string[];
 }
 
 export interface ReplayData {
   readonly seed: string;
   readonly options: string;
-  /** Shell command that shows the same again. */
+  /** Shell command that reproduces the simulation. */
   readonly replay: string;
-  /** What came out, in one line. */
+  /** The outcome in one line. */
   readonly outcome: { readonly kind: 'good' | 'wait' | 'bad'; readonly text: string };
-  /** More lines with what came out. */
+  /** Further lines that describe the outcome. */
   readonly summary: readonly string[];
   readonly fromMs: number;
   readonly toMs: number;
-  /** What was left out to keep the page small, in sentences. */
+  /** Notes on the data that was omitted to keep the report small. */
   readonly cuts: readonly string[];
   readonly nodes: readonly string[];
   readonly cells: readonly string[];

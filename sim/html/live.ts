@@ -1,4 +1,7 @@
-/** The simulator of the page as one file that needs no node: what the page saves, made by the command line. */
+/**
+ * Builds the web UI's simulator as one standalone HTML file, the same file that the web UI can
+ * save.
+ */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { gunzipSync } from 'node:zlib';
@@ -6,7 +9,7 @@ import { embeddedJson } from './page.ts';
 
 const built = path.join(import.meta.dirname, '../../dist/web');
 
-/** @throws Error in words when the page was not built. */
+/** @throws Error if the web UI has not been built. */
 export function livePage(): string {
   const [program, page] = [/^simulator-.*\.js$/, /^live-.*\.html$/].map(read);
   return page!.replace('{{simulator}}', () => embeddedJson({ program, story: '' }));

@@ -1,14 +1,14 @@
-/** One self-contained page: markup, style, program and data in a single file that opens from a disk. */
+/** Renders the HTML report as one self-contained file with markup, styles, script and data. */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { buildSync } from 'esbuild';
 import type { ReplayData } from './data.ts';
 
 const folder = path.join(import.meta.dirname, 'page');
-/** Of the page of a node. */
+/** The style sheets shared with the web UI. */
 const shared = path.join(import.meta.dirname, '../../src/web/style');
 
-/** The program of the page as one script without imports. */
+/** Bundles the report's script into one file without imports. */
 function bundleProgram(): string {
   const { outputFiles } = buildSync({
     entryPoints: [path.join(folder, 'main.ts')],
@@ -23,7 +23,10 @@ function bundleProgram(): string {
   return outputFiles[0]?.text ?? '';
 }
 
-/** Data inside a script element: nothing in it may end the element or begin a comment. */
+/**
+ * Serialises data for a script element, escaped so that it cannot close the element or open a
+ * comment.
+ */
 export function embeddedJson(data: unknown): string {
   return JSON.stringify(data)
     .replaceAll('<', '\\u003c')

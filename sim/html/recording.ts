@@ -1,6 +1,7 @@
 /**
- * Records a simulation for its page. Only looks, and never schedules anything: the history stays the same. Exact where
- * something happens (roles, claims, faults); commit indexes and clogged links are looked at every 100 virtual ms.
+ * Records a simulation for the HTML report. It only observes and schedules nothing, so the history
+ * is unchanged. Roles, claims and faults are exact; commit indexes and clogged links are sampled
+ * every 100 virtual ms.
  */
 import type { CellId } from '../../src/core/lib/ids.ts';
 import type { Applied, NodeView } from '../checkers/checker.ts';
@@ -23,17 +24,17 @@ import { Traffic } from './traffic.ts';
 import { WorkRecording } from './work-recording.ts';
 
 const SAMPLE_MS = 100;
-/** Above this, links are looked at only when something happens to the network. */
+/** With more nodes than this, links are sampled only when the number of blocked links changes. */
 const LINK_SAMPLE_NODES_MAX = 40;
 const NODE_CHANGES_MAX = 60_000;
 const LINK_CHANGES_MAX = 60_000;
 const EVENTS_MAX = 15_000;
 const EVENT_TEXT_MAX = 400;
 
-/** What a run came to, for the page. */
+/** The result of a simulation as shown in the report. */
 export interface PageOutcome {
   readonly violation: Violation | undefined;
-  /** When nothing was violated. */
+  /** The outcome to show if there was no violation. */
   readonly outcome: ReplayData['outcome'];
   readonly summary: readonly string[];
 }
@@ -151,7 +152,7 @@ export class Recording {
 
   #stepped(view: NodeView): void {
     const node = this.#byName.get(view.name);
-    // Only what a step may change at once; how far it has committed is looked at with the next sample.
+    // Record role and term changes at once. The commit index is left to the next sample.
     if (node !== undefined && this.#roleKey(node) !== this.#lastNode[node.index]) this.#node(node);
   }
 
@@ -231,7 +232,7 @@ function roleOf({ replica, runtime }: SimNode): number {
   );
 }
 
-/** A tenth of a ms is enough. */
+/** Rounds the time of a change to 0.1 ms. */
 function rounded<T extends readonly [time: number, ...rest: unknown[]]>([time, ...rest]: T): T {
   return [tenths(time), ...rest] as unknown as T;
 }

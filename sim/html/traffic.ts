@@ -1,4 +1,7 @@
-/** How many messages went where and when: enough to see a link carry much, little or nothing. */
+/**
+ * Counts messages per link and time span, just precisely enough to show whether a link is busy,
+ * quiet or idle.
+ */
 import type { TrafficData } from './data.ts';
 
 const SPANS_MAX = 1000;
@@ -9,7 +12,7 @@ export class Traffic {
   readonly #pairs: boolean;
   #spanMs = 100;
   #total: number[] = [];
-  /** By span, then `from * nodes + to`. */
+  /** Message counts indexed by span, then by `from * nodes + to`. */
   #byPair: Uint32Array[] = [];
 
   constructor(nodes: number) {
@@ -39,7 +42,7 @@ export class Traffic {
     return { spanMs: this.#spanMs, total: this.#total, pairs };
   }
 
-  /** Two spans become one. */
+  /** Doubles the span length by merging adjacent spans. */
   #widen(): void {
     this.#spanMs *= 2;
     this.#total = Array.from(

@@ -1,4 +1,4 @@
-/** Runs, their modules and every execution, for the page. */
+/** Records runs, modules and executions for the HTML report. */
 import type { RunId } from '../../src/core/lib/ids.ts';
 import type { Applied } from '../checkers/checker.ts';
 import type { Cluster } from '../cluster.ts';
@@ -20,7 +20,7 @@ import {
 const MODULE_CHANGES_MAX = 60_000;
 const RUN_CHANGES_MAX = 20_000;
 const EXECUTIONS_MAX = 30_000;
-/** Of one run, drawn and listed; more are counted. */
+/** Maximum number of modules shown per run. Further modules are only counted. */
 const MODULES_PER_RUN_MAX = 1000;
 
 type WorkData = Pick<ReplayData, 'runs' | 'runChanges' | 'moduleChanges' | 'executions'> & {
@@ -91,7 +91,7 @@ export class WorkRecording {
     }
   }
 
-  /** They come after the modules of the specification, as in the state. */
+  /** Appends `foreach` items after the spec's modules, matching their indexes in the state. */
   #addItems(run: number | undefined, template: number, count: number): void {
     const modules = run === undefined ? undefined : this.#runs[run]?.modules;
     const of = modules?.[template];

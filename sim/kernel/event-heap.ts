@@ -1,9 +1,9 @@
 /**
- * What will happen, soonest first: a heap of its own, since every event goes through it, and comparing by a function that
- * others give would be the slowest part of it. Four children to a node: half as many levels.
+ * A min-heap of scheduled events. It is specialised because every event passes through it and a
+ * comparator callback would dominate its cost. Four children per node halve the number of levels.
  */
 
-/** By virtual time, then in the order of scheduling. */
+/** Events are ordered by virtual time, then by the order in which they were scheduled. */
 export interface Ordered {
   time: number;
   sequence: number;
@@ -45,7 +45,7 @@ export class EventHeap<T extends Ordered> {
     return top;
   }
 
-  /** The root is free, and `item` looks for its place from there. */
+  /** Sifts `item` down from the vacant root. */
   #sink(item: T): void {
     const items = this.#items;
     const { length } = items;

@@ -1,10 +1,10 @@
 /**
- * Virtual time. Everything that happens in a simulation is an event in one heap, taken in the order (time, sequence);
- * nothing else runs, so one seed gives one history. No promises are involved: the loop is synchronous.
+ * The virtual-time event loop. Everything in a simulation is an event in one heap, fired in (time,
+ * sequence) order. The loop is synchronous and nothing else runs, so one seed gives one history.
  *
- * A `Process` is one incarnation of a node. Events owned by it never fire after it died (a crash is that simple), and
- * are held while it is paused, as with SIGSTOP: time goes on and everything arrives at once when it resumes. On a machine
- * that sleeps its timers stand still instead. On a slow one each turn takes time, and what comes meanwhile queues.
+ * A `Process` is one incarnation of a node. Its events never fire after it has died. While it is
+ * paused they are held, as with SIGSTOP, and all fire when it resumes. On a suspended machine its
+ * timers stop instead. On a slow machine each turn takes time, and other events queue behind it.
  */
 import type { Clock, Timer } from '../../src/ports/clock.ts';
 import { EventHeap } from './event-heap.ts';
@@ -13,27 +13,30 @@ import { TraceHash } from './trace.ts';
 
 export { WALL_EPOCH_MS } from './machine-clock.ts';
 
-/** More than this many deferred calls after one event means that they feed each other for ever. */
+/** More deferred calls than this after one event indicate an infinite loop. */
 export const DEFERRED_PER_EVENT_MAX = 100_000;
-/** So many events without any time between them: somebody goes round in circles. */
+/** More events than this at one instant indicate an infinite loop. */
 const EVENTS_PER_INSTANT_MAX = 100_000;
 
 /**
- * No timer is shorter, unless it is 0. Clocks that run at another rate are rounded, so a timer may fire when its clock
- * shows a hair less than it should: whoever then waits for the rest must not find time standing still.
+ * Minimum delay of a non-zero timer. With clock drift, rounding can fire a timer slightly early,
+ * and time must still advance when the caller then waits for the remainder.
  */
 const TIMER_MIN_MS = 0.001;
 
-/** One thing that will happen. */
+/** A scheduled event. */
 export interface Scheduled {
-  /** Virtual ms. */
+  /** Virtual time in ms. */
   time: number;
   sequence: number;
-  /** Undefined once cancelled; it is then skipped when its turn comes. */
+  /**
+   * The callback, or undefined once the event is cancelled. Cancelled events stay in the heap and
+   * are skipped.
+   */
   fire: (() => void) | undefined;
-  /** Of a timer of a process: what its machine had slept when the timer was set. */
+  /** For a process's timer, the machine's total suspended time when the timer was set. */
   sleptMs: number | undefined;
-  /** A timer of no time: the rest of work that was cut into pieces. */
+  /** Whether this is a zero-delay timer, which continues work that was split into slices. */
   readonly isPiece: boolean;
 }
 
@@ -42,11 +45,14 @@ interface KernelEvent extends Scheduled, Timer {
 }
 
 export class Kernel {
-  /** Of all events so far; equal for equal seeds. */
+  /** Hash of all events so far. The same seed gives the same hash. */
   readonly hash = new TraceHash();
-  /** Called after each event and all that it deferred. */
+  /** Called after each event and its deferred calls. */
   onStep: (() => void) | undefined;
-  /** Called when an event of a process threw. Without it the error leaves `step`. */
+  /**
+   * Called when an event of a process throws. If unset, the error propagates to the caller of
+   * `run`.
+   */
   onCrash: ((owner: Process, error: Error) => void) | undefined;
   #now = 0;
   #sequence = 0;
@@ -62,7 +68,7 @@ export class Kernel {
     return this.#now;
   }
 
-  /** Number of events that fired; also names the present event-loop turn. */
+  /** Number of events fired so far, which also identifies the current event-loop turn. */
   get turn(): number {
     return this.#turn;
   }
@@ -71,7 +77,11 @@ export class Kernel {
     return this.#heap.size;
   }
 
-  /** @param owner the process that dies or pauses with this event; undefined for the world itself. */
+  /**
+   * Schedules an event.
+   * @param owner The process whose death or pause affects the event, or undefined for the
+   * environment.
+   */
   after(delayMs: number, owner: Process | undefined, fire: () => void): Timer {
     return this.at(this.#now + Math.max(0, delayMs), owner, fire);
   }
@@ -95,7 +105,10 @@ export class Kernel {
     return event;
   }
 
-  /** For `Process.resume`: an event that was held fires now, a timer after what it slept; unless cancelled before. */
+  /**
+   * Reschedules a held event for `Process.resume`. It fires now, or for a timer, as much later as
+   * the machine was suspended.
+   */
   release(event: Scheduled, sleptMs: number): void {
     event.time =
       event.sleptMs === undefined
@@ -106,17 +119,17 @@ export class Kernel {
     this.#heap.push(event as KernelEvent);
   }
 
-  /** Runs `callback` after the present event and before the next one. */
+  /** Runs `callback` after the current event and before the next one. */
   defer(owner: Process | undefined, callback: () => void): void {
     this.#deferred.push({ owner, callback });
   }
 
-  /** Runs `callback` after the present event and all that it deferred, before the next event. */
+  /** Runs `callback` after the current event and all its deferred calls, before the next event. */
   settle(owner: Process | undefined, callback: () => void): void {
     this.#settling.push({ owner, callback });
   }
 
-  /** Ends `run` after the present event. */
+  /** Makes `run` return after the current event. */
   stop(): void {
     this.#stopped = true;
   }
@@ -186,7 +199,10 @@ export class Kernel {
     }
   }
 
-  /** Runs `fire` now as part of `owner`: not at all if it is dead, when it resumes if it is paused. */
+  /**
+   * Runs `fire` now within `owner`. It is dropped if the process is dead, and delayed if it is
+   * paused or busy.
+   */
   runAs(owner: Process, fire: () => void): void {
     if (!owner.alive) return;
     const event =
@@ -198,7 +214,7 @@ export class Kernel {
     else owner.queue(event);
   }
 
-  /** For `Process`: a turn that had to wait. */
+  /** Runs an event that was queued in a busy `Process`. */
   takeTurn(owner: Process, event: Scheduled): void {
     const { fire } = event;
     event.fire = undefined;
@@ -253,7 +269,7 @@ class Event implements KernelEvent {
 export class Process implements Clock {
   readonly name: string;
   readonly #kernel: Kernel;
-  /** Each process counts its monotonic time from an origin of its own. */
+  /** Each process has its own origin for monotonic time. */
   readonly #originMs: number;
   readonly #machine: MachineClock;
   #alive = true;
@@ -266,7 +282,9 @@ export class Process implements Clock {
   readonly #queue: Scheduled[] = [];
   #nextDue = false;
 
-  /** @param machine the clock of the machine that it runs on; without it, one of its own. */
+  /**
+   * @param machine The clock of the machine that the process runs on. By default it gets a new one.
+   */
   constructor(
     kernel: Kernel,
     name: string,
@@ -319,12 +337,15 @@ export class Process implements Clock {
     this.#kernel.settle(this, callback);
   }
 
-  /** For the world (disk, network, supervisor): runs `callback` as part of this process, at once unless it is paused or busy. */
+  /**
+   * Runs a callback from the environment (disk, network, supervisor) within this process, at once
+   * unless it is paused or busy.
+   */
   run(callback: () => void): void {
     this.#kernel.runAs(this, callback);
   }
 
-  /** The process is gone; nothing of it runs again. */
+  /** Kills the process. None of its events will fire. */
   kill(): void {
     this.#alive = false;
     this.#held.length = 0;
@@ -335,7 +356,10 @@ export class Process implements Clock {
     this.#paused = true;
   }
 
-  /** Everything that was held fires now, in its old order; timers later, if the machine slept. */
+  /**
+   * Fires all held events in their original order. Timers are postponed by the time that the
+   * machine was suspended.
+   */
   resume(): void {
     if (!this.#paused) return;
     this.#paused = false;
@@ -343,12 +367,13 @@ export class Process implements Clock {
     if (this.#queue.length > 0) this.#next();
   }
 
-  // ── A slow machine ───────────────────────────────────────────────────────────────────────────────────────────
+  // ── Slow machines ──
 
   /**
-   * From now on each turn takes so long: what comes meanwhile waits for its turn. 0 = none, as is usual.
-   * @param pieceCostMs of a turn that goes on with cut work. Pieces much smaller than those of production cost their
-   *   share only: a machine is not slower because it is asked more often whether something else is due.
+   * Makes each turn take `turnCostMs`, during which other events queue. The normal value is 0.
+   * @param pieceCostMs Cost of a turn that continues sliced work. Slices much smaller than in
+   * production cost proportionally less, so that yielding more often does not slow the machine
+   * down.
    */
   slowDown(turnCostMs: number, pieceCostMs = turnCostMs): void {
     this.#turnCostMs = turnCostMs;
@@ -388,7 +413,10 @@ export class Process implements Clock {
     this.#pieceTurn = this.#kernel.turn;
   }
 
-  /** Calls within one turn are one turn. */
+  /**
+   * Marks the process busy for the cost of one turn. Several calls within one turn are charged
+   * once.
+   */
   tookTurn(): void {
     if (this.#turnCostMs === 0) return;
     const costMs = this.#pieceTurn === this.#kernel.turn ? this.#pieceCostMs : this.#turnCostMs;

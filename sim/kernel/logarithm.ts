@@ -1,6 +1,6 @@
 /**
- * The logarithm, made of additions, multiplications and divisions alone. The last bit of `Math.log` is the choice of each
- * JavaScript engine and of its version, and one other bit is another history.
+ * A logarithm built from basic arithmetic only. The last bit of `Math.log` varies between
+ * JavaScript engines and versions, and one different bit produces a different history.
  */
 
 /*!
@@ -9,13 +9,13 @@
  * freely granted, provided that this notice is preserved.
  */
 
-/** The logarithm of 2, in two parts: the first one times a small whole number is exact. */
+/** ln 2 split into two parts, so that the high part times a small integer is exact. */
 const LN2_HIGH = 6.9314718036912381649e-1;
 const LN2_LOW = 1.90821492927058770002e-10;
 
 const bytes = new DataView(new ArrayBuffer(8));
 
-/** @param x above 0, and no subnormal number. */
+/** @param x A positive number that is not subnormal. */
 export function naturalLog(x: number): number {
   bytes.setFloat64(0, x);
   const high = bytes.getInt32(0);

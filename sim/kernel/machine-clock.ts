@@ -1,27 +1,32 @@
 /**
- * The two clocks of one machine, as functions of virtual time. The monotonic one drifts and stands still while the
- * machine sleeps; the wall clock drifts too, goes on in sleep, and may be set to anything by whoever likes.
+ * A machine's two clocks as functions of virtual time. Both drift. The monotonic clock stops while
+ * the machine is suspended; the wall clock keeps running and can be set to any value.
  */
 
 /** How a machine's clocks differ from virtual time. */
 export interface ClockShape {
-  /** Added to virtual time by the monotonic clock, so that no two processes agree by accident. */
+  /**
+   * Offset of the monotonic clock from virtual time, so that no two processes agree by accident.
+   */
   readonly monotonicOffsetMs: number;
-  /** Added to the simulation's epoch by the wall clock. */
+  /** Offset of the wall clock from the simulation's epoch. */
   readonly wallOffsetMs: number;
-  /** Ticks of both clocks per virtual ms; 1 = exact. */
+  /** Clock ms per virtual ms, for both clocks; 1 means no drift. */
   readonly rate: number;
 }
 
 export const EXACT_CLOCK: ClockShape = { monotonicOffsetMs: 0, wallOffsetMs: 0, rate: 1 };
-/** 2026-01-01, so that stamps look like stamps. */
+/** Simulated wall time starts at 2026-01-01, so that timestamps look realistic. */
 export const WALL_EPOCH_MS = Date.UTC(2026, 0, 1);
 
 export class MachineClock {
-  /** Virtual ms that the machine has slept, up to the last time it woke. */
+  /** Total virtual ms that the machine was suspended, as of its last wake-up. */
   sleptMs = 0;
   #rate: number;
-  /** Virtual ms from which the rate has been in force, and what the clocks showed then. */
+  /**
+   * Virtual time of the last rate change or wake-up. The next two fields hold the clock readings at
+   * that time.
+   */
   #since = 0;
   #monotonic: number;
   #wall: number;
@@ -41,7 +46,7 @@ export class MachineClock {
     return this.#asleepSince !== undefined;
   }
 
-  /** @param now virtual ms, here and below. */
+  /** @param now Virtual time in ms, as in all methods of this class. */
   monotonic(now: number): number {
     return this.#monotonic + ((this.#asleepSince ?? now) - this.#since) * this.#rate;
   }
@@ -50,7 +55,7 @@ export class MachineClock {
     return this.#wall + (now - this.#since) * this.#rate;
   }
 
-  /** From now on the clocks run faster or slower; neither jumps. */
+  /** Changes the rate of both clocks without making them jump. */
   setRate(now: number, rate: number): void {
     if (this.#asleepSince !== undefined)
       throw new Error('the rate of a sleeping machine is not changed');
@@ -58,7 +63,7 @@ export class MachineClock {
     this.#rate = rate;
   }
 
-  /** Somebody sets the wall clock. */
+  /** Moves the wall clock by `byMs`. */
   jump(byMs: number): void {
     this.#wall += byMs;
   }

@@ -1,6 +1,6 @@
 /**
- * Seeded randomness (sfc32). A fork is named, and depends on the seed and that name only, never on how much was drawn
- * before: so adding a draw in one place of the simulator does not change what happens in all others.
+ * A seeded random generator (sfc32). A fork depends only on the seed and its name, not on earlier
+ * draws, so adding a draw in one part of the simulator does not affect the others.
  */
 import type { Random } from '../../src/ports/random.ts';
 import { naturalLog } from './logarithm.ts';
@@ -21,7 +21,7 @@ export class Prng implements Random {
     for (let i = 0; i < 12; i += 1) this.next32();
   }
 
-  /** An independent generator for one concern, such as `network` or `disk/3`. */
+  /** Returns an independent generator for one concern, such as `network` or `disk/3`. */
   fork(label: string): Prng {
     return new Prng(`${this.seed}/${label}`);
   }
@@ -64,11 +64,15 @@ export class Prng implements Random {
     return -mean * naturalLog(1 - this.float());
   }
 
-  /** Real from `low` to `high`, both above 0, uniform in its logarithm: as often from 1 to 2 as from 10 to 20. */
+  /**
+   * Returns a log-uniform number between the positive bounds `low` and `high`: 1 to 2 is as likely
+   * as 10 to 20.
+   */
   scale(low: number, high: number): number {
     let factor = high / low;
     let value = low;
-    // (high / low) ^ 0.101… is √ · ⁸√ …: roots are exact everywhere, powers are not.
+    // Compute the power from square roots, one per bit of the exponent. Square roots are identical
+    // in every engine; `Math.pow` is not.
     for (let bits = this.next32(); bits !== 0; bits = (bits << 1) >>> 0) {
       factor = Math.sqrt(factor);
       if (bits >= 0x8000_0000) value *= factor;
@@ -91,7 +95,7 @@ export class Prng implements Random {
   }
 }
 
-/** Three well mixed words from any text (murmur3's finaliser over four FNV lanes). */
+/** Hashes a string to three well-mixed words (FNV lanes followed by murmur3's finaliser). */
 function hashText(text: string): [number, number, number] {
   const lanes = [0x9e3779b9, 0x243f6a88, 0xb7e15162];
   for (let i = 0; i < text.length; i += 1) {

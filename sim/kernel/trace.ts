@@ -1,6 +1,6 @@
 /**
- * What happened, kept in two forms: a hash over everything (equal seeds give equal hashes, so a difference proves that
- * something outside the seed leaked in), and the last lines for people.
+ * Records a simulation as a hash of all events and as its last human-readable lines. Equal seeds
+ * give equal hashes, so a difference proves that nondeterminism has leaked in.
  */
 
 /** Lines kept for the report of a failing seed. */
@@ -22,14 +22,17 @@ export class TraceHash {
     for (let i = 0; i < value.length; i += 1) this.#word(value.charCodeAt(i));
   }
 
-  /** By length and end: with the time and order of all events that is enough to see a history part from another. */
+  /**
+   * Hashes only the length and the last bytes. Together with event times and order, that suffices
+   * to detect diverging histories.
+   */
   bytes(value: Uint8Array): void {
     for (let i = Math.max(0, value.length - 8); i < value.length; i += 1)
       this.#high = Math.imul(this.#high ^ (value[i] as number), 0x01000193);
     this.#word(value.length);
   }
 
-  /** 16 hex digits. */
+  /** Returns the hash as 16 hex digits. */
   digest(): string {
     return [this.#high, this.#low]
       .map((word) => (word >>> 0).toString(16).padStart(8, '0'))
@@ -43,16 +46,19 @@ export class TraceHash {
 }
 
 export interface TraceLine {
-  /** Virtual ms. */
+  /** Virtual time in ms. */
   readonly time: number;
-  /** `world`, a node's name, or `client`. */
+  /** The source of the line: `world`, a node's name or `client`. */
   readonly who: string;
   readonly text: string;
 }
 
-/** Cheap: a ring of the lines that the world and the nodes put out, and whoever else wants to see them. */
+/**
+ * A cheap ring buffer of the lines written by the environment and the nodes, with optional
+ * listeners.
+ */
 export class Trace {
-  /** Called for each line; the timeline listens here when somebody asked for one. */
+  /** Called for each line. The timeline, if there is one, listens here. */
   onLine: ((line: TraceLine) => void) | undefined;
   readonly #lines: TraceLine[] = [];
   readonly #print: ((line: string) => void) | undefined;
@@ -70,7 +76,7 @@ export class Trace {
     this.onLine?.(line);
   }
 
-  /** Oldest first. */
+  /** Returns the last `count` lines, oldest first. */
   last(count: number): string[] {
     const kept = Math.min(count, this.#next, TRACE_LINES_MAX);
     const lines: string[] = [];

@@ -1,10 +1,16 @@
-/** A recovery that cuts a damaged log in silence, played by cutting it before the node looks. */
+/**
+ * Simulates a recovery that silently truncates a damaged log, by truncating it before the node
+ * starts.
+ */
 import { listStorage } from '../../src/runtime/storage/names.ts';
 import { recoverLog } from '../../src/runtime/storage/recover.ts';
 import { scanSegment, type Expected, type SegmentScan } from '../../src/runtime/storage/scan.ts';
 import type { Platter } from '../ports/disk-image.ts';
 
-/** What stands behind the damage goes, in this segment and in all later ones. A log without damage stays as it is. */
+/**
+ * Deletes everything after the first damaged frame, including later segments. An intact log is
+ * unchanged.
+ */
 export function cutDamage(platter: Platter): void {
   const reader = { list: () => platter.list(), read: (name: string) => platter.read(name) };
   if (recoverLog(reader).damage === undefined) return;

@@ -1,7 +1,8 @@
-/** What a drill is. */
 import type { Scenery, Stage } from '../runner/stage.ts';
 
-/** A story on a formed cluster. It ends well, unless a rule that it leans on is switched off. */
+/**
+ * A short script on a formed cluster. It passes unless a mutant disables a rule that it depends on.
+ */
 export interface Drill {
   readonly scenery: Scenery;
   readonly play: (stage: Stage) => void;

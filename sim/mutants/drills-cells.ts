@@ -1,4 +1,4 @@
-/** Drills for cells that part: PROTOCOL §7. */
+/** Drills for partitions and merges. See docs/internals/merges.md. */
 import { cancelOnTheWay } from '../scenarios/cancel-on-the-way.ts';
 import { cellsMeet } from '../scenarios/cells-meet.ts';
 import { doneApart } from '../scenarios/done-apart.ts';
@@ -29,7 +29,7 @@ import { takeoverKeepsId } from '../scenarios/takeover-keeps-id.ts';
 import { modulesOf } from '../runner/stage.ts';
 import type { Drill } from './drill.ts';
 
-/** The cable between two machines is pulled while one executes what only one may. */
+/** Two nodes are partitioned while one of them runs exclusive modules. */
 const cable: Drill = {
   scenery: { nodes: 2, takeover: 'two' },
   play(stage) {
@@ -41,7 +41,7 @@ const cable: Drill = {
   },
 };
 
-/** Two of five machines lose sight of the others, which go on. */
+/** Two of five nodes are partitioned from the majority, which continues. */
 const halves: Drill = {
   scenery: { nodes: 5, takeover: 'two' },
   play(stage) {
@@ -54,7 +54,7 @@ const halves: Drill = {
   },
 };
 
-/** Most rules of cells need a whole story. */
+/** Most merge rules need a full scenario, so scenarios serve as drills here. */
 export const cellDrills = {
   cable,
   halves,

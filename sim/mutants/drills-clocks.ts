@@ -1,11 +1,13 @@
-/** Drills for wall clocks that are wrong, or set: PROTOCOL §4. */
+/** Drills for wrong or adjusted wall clocks. See docs/internals/leases.md. */
 import { modulesOf } from '../runner/stage.ts';
 import type { Drill } from './drill.ts';
 
 const MINUTE_MS = 60_000;
 const WEEK_MS = 7 * 24 * 60 * MINUTE_MS;
 
-/** The time service mends the clocks of all machines while effectful modules are executed, in both directions. */
+/**
+ * A time service steps every node's wall clock, forwards or backwards, while effectful modules run.
+ */
 const clockSet: Drill = {
   scenery: { nodes: 3 },
   play(stage) {
@@ -20,7 +22,9 @@ const clockSet: Drill = {
   },
 };
 
-/** Runs have ended, all machines are switched off, and when they start again their clocks show two weeks later. */
+/**
+ * After some runs have ended, all nodes lose power and restart with their clocks two weeks ahead.
+ */
 const offForWeeks: Drill = {
   scenery: { nodes: 3 },
   play(stage) {

@@ -1,4 +1,7 @@
-/** Drills for conditions: who is passed over, who cleans up after a cancel, and who when the leader dies in between. */
+/**
+ * Drills for conditions: skipped modules, cleanup after a cancel, and cleanup across a leader
+ * failure.
+ */
 import { FAILURE } from '../../src/core/cell/state/conditions.ts';
 import { UNDER_ALL } from '../../src/core/cell/spec/limits.ts';
 import type { ModuleSpec } from '../../src/core/cell/spec/types.ts';
@@ -18,7 +21,7 @@ function after(condition: ModuleSpec['condition'], durationMs = 100): ModuleSpec
   };
 }
 
-/** What is for failures comes after a success. */
+/** A module with `if: failure()` depends on a module that succeeds. */
 const passedOver: Drill = {
   scenery: SCENERY,
   play(stage) {
@@ -51,8 +54,8 @@ const cancelledRun: Drill = {
 };
 
 /**
- * A module has failed, as a majority has on its disks, and the leader is not heard any more: what it says is to be done
- * after that is lost with it.
+ * A module's failure is stored on a quorum, and then the leader is cut off. Its decision about the
+ * cleanup module is lost with it.
  */
 const leaderDiesBeforeCleanUp: Drill = {
   scenery: SCENERY,

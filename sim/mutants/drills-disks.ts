@@ -1,10 +1,10 @@
-/** Drills for disks that hang, and for logs that are damaged. */
+/** Drills for hung disks and damaged logs. */
 import { flipLog } from '../scenarios/disks.ts';
 import type { SimNode } from '../sim-node.ts';
 import { modulesOf } from '../runner/stage.ts';
 import type { Drill } from './drill.ts';
 
-/** Nothing that the leader writes comes to its end, while its heartbeats go on. */
+/** The leader's writes never complete, but it keeps sending heartbeats. */
 const hungLeader: Drill = {
   scenery: { nodes: 5 },
   play(stage) {
@@ -16,7 +16,10 @@ const hungLeader: Drill = {
   },
 };
 
-/** One of three misses entries; of the two that have them, one is damaged and the other gone. */
+/**
+ * One of three voters misses entries. Of the two that have them, one has a damaged log and the
+ * other is down.
+ */
 const damagedVoter: Drill = {
   scenery: { nodes: 3 },
   play(stage) {
@@ -33,7 +36,7 @@ const damagedVoter: Drill = {
   },
 };
 
-/** The only log with runs in it is damaged, and an empty node begins a cell beside it. */
+/** The only log with runs is damaged, and an empty node bootstraps a cell beside it. */
 const damagedBesideEmpty: Drill = {
   scenery: { nodes: 2, absent: 1 },
   play(stage) {
@@ -49,7 +52,7 @@ const damagedBesideEmpty: Drill = {
   },
 };
 
-/** Whoever fills the disk of a voter takes every byte that is given back, until there is room again. */
+/** A voter's disk is full for a while, and another program takes every byte that is freed. */
 const fullVoter: Drill = {
   scenery: { nodes: 3 },
   play(stage) {

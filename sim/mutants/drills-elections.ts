@@ -1,15 +1,23 @@
-/** Drills for the rules of PROTOCOL §3 that decide who leads, and how fast. */
+/**
+ * Drills for the rules that decide which node leads and how quickly. See docs/internals/raft.md.
+ */
 import type { SimNode } from '../sim-node.ts';
 import type { Drill } from './drill.ts';
 import { modulesOf, type Stage } from '../runner/stage.ts';
 
-/** Two votes and a term have to be synced while leadership changes. */
+/** Time allowed for syncing two votes and a term during a change of leader. */
 const SYNCS_MS = 5;
 const CLAIM_MS = 500;
-/** The election timeout, a heartbeat, and two turns. */
+/**
+ * Time allowed to replace a silent leader: the election timeout, a heartbeat and two campaign
+ * turns.
+ */
 const SILENT_MS = 1200;
 
-/** One link of a follower breaks; whoever hears it must not follow it. */
+/**
+ * Breaks the link between the leader and one follower. The other nodes must not follow that
+ * follower.
+ */
 function breakOneLink(stage: Stage, ms: number): void {
   const { leader } = stage;
   stage.pause(500);
@@ -17,7 +25,9 @@ function breakOneLink(stage: Stage, ms: number): void {
   stage.run(ms);
 }
 
-/** The leader's word to campaign was on its way when this node was cut off: it does, in vain, in a new term. */
+/**
+ * Delivers a late TimeoutNow to a partitioned node, which then campaigns in a new term and loses.
+ */
 function raiseTerm(stage: Stage, leader: SimNode, node: SimNode): void {
   const from = stage.member(leader);
   stage.call(node, (replica) => {
@@ -39,15 +49,16 @@ const brokenLink: Drill = {
   },
 };
 
-/** The same, and only the leases are looked at. */
+/** Like `brokenLink`, but only the leases are checked. */
 const brokenLinkLeases: Drill = {
   scenery: { nodes: 5 },
   play: (stage) => breakOneLink(stage, 12_000),
 };
 
 /**
- * A long log with a low term against a short log with a high term (PROTOCOL §10, 12): C missed entries; the old leader
- * got C's vote in a new term and died before anybody else heard of that term.
+ * A long log with a low term meets a short log with a high term (row 12 in
+ * docs/internals/scenarios.md). C misses entries; the old leader gets C's vote in a new term and
+ * dies before any other node learns of that term.
  */
 const prevoteDeadlock: Drill = {
   scenery: { nodes: 3, network: { cutNoticedMinMs: 100, cutNoticedMaxMs: 200 } },
@@ -85,7 +96,9 @@ const handOver: Drill = {
   },
 };
 
-/** The last entry is late on its way to the target; the word that it shall lead is not. */
+/**
+ * During a leadership transfer, the TimeoutNow overtakes the last entry on its way to the target.
+ */
 const handOverOvertakes: Drill = {
   scenery: { nodes: 3 },
   play(stage) {
@@ -135,7 +148,10 @@ const handOverToStandby: Drill = {
   },
 };
 
-/** The leader sees one follower only, without which the others have no majority (PROTOCOL §10, 14). */
+/**
+ * The leader reaches only one follower, without which the others have no quorum (row 14 in
+ * docs/internals/scenarios.md).
+ */
 const hub: Drill = {
   scenery: { nodes: 5 },
   play(stage) {
@@ -148,7 +164,10 @@ const hub: Drill = {
   },
 };
 
-/** Answers that were under way when the leader was cut off arrive when others are about to elect. */
+/**
+ * Replies that were in flight when the leader was cut off arrive just before the others hold an
+ * election.
+ */
 const lateAnswers: Drill = {
   scenery: { nodes: 3, network: { cutNoticedMinMs: 60_000, cutNoticedMaxMs: 60_001 } },
   play(stage) {
@@ -166,7 +185,7 @@ const lateAnswers: Drill = {
   },
 };
 
-/** The leader steps down, for its own reasons, where its vote is needed. */
+/** The leader steps down voluntarily while its vote is needed to elect a successor. */
 const stepsDown: Drill = {
   scenery: { nodes: 3 },
   play(stage) {
@@ -185,7 +204,7 @@ const stepsDown: Drill = {
   },
 };
 
-/** No vote gets through for a while; then the network is well again. */
+/** All Raft messages are lost during one election, and then the network recovers. */
 const failedElection: Drill = {
   scenery: { nodes: 3 },
   play(stage) {
@@ -223,7 +242,10 @@ const killedLeader: Drill = {
   },
 };
 
-/** The process of one leader after the other is stopped: no connection closes, and only its silence tells. */
+/**
+ * Successive leaders are paused. No connection closes, so only the missing heartbeats reveal the
+ * failure.
+ */
 const stoppedLeader: Drill = {
   scenery: { nodes: 3 },
   play(stage) {
@@ -241,7 +263,10 @@ const stoppedLeader: Drill = {
   },
 };
 
-/** A firewall in front of one follower refuses its dial to the leader: to it, that looks like a process that is gone. */
+/**
+ * A firewall refuses one follower's dial to the leader, so that follower concludes that the
+ * leader's process is dead.
+ */
 const refusedDial: Drill = {
   scenery: { nodes: 5 },
   play(stage) {
@@ -260,7 +285,7 @@ const refusedDial: Drill = {
   },
 };
 
-/** A voter that missed a lot comes back at the moment when the leader is lost, and asks first. */
+/** A voter that missed many entries returns just as the leader is lost, and campaigns first. */
 const shortLog: Drill = {
   scenery: { nodes: 3 },
   play(stage) {
@@ -275,7 +300,7 @@ const shortLog: Drill = {
   },
 };
 
-/** The leader falls silent: everybody who thinks it may lead tries to. */
+/** The leader is cut off, and every node that considers itself eligible campaigns. */
 const silentLeader: Drill = {
   scenery: { nodes: 7 },
   play(stage) {
@@ -287,7 +312,9 @@ const silentLeader: Drill = {
   },
 };
 
-/** The same in the middle of work: its last word falls anywhere between two heartbeats. */
+/**
+ * The leader is cut off under load, so its last message can fall anywhere between two heartbeats.
+ */
 const silentBusyLeader: Drill = {
   scenery: { nodes: 5 },
   play(stage) {
@@ -298,7 +325,10 @@ const silentBusyLeader: Drill = {
   },
 };
 
-/** A member campaigns in vain behind a cut, in a new term, and is removed meanwhile; then an answer of it arrives, long on its way. */
+/**
+ * A partitioned member campaigns in a new term and is removed meanwhile. Then one of its delayed
+ * replies reaches the leader.
+ */
 const lateAnswerOfRemoved: Drill = {
   scenery: { nodes: 5 },
   play(stage) {

@@ -1,4 +1,7 @@
-/** Drills for files: copies before a result counts, and what is made again when all of them are lost. */
+/**
+ * Drills for files: replication before a result is recorded, and rebuilding when all copies are
+ * lost.
+ */
 import type { ModuleRecord } from '../../src/core/cell/state/state.ts';
 import type { ModuleFiles } from '../../src/core/cell/spec/types.ts';
 import { VARIES_VARIABLE } from '../workload/behaviour.ts';
@@ -11,7 +14,10 @@ const leaves = (...outputs: string[]): { files: ModuleFiles } => ({
   files: { inputs: [], outputs: outputs.map((name) => ({ name, pattern: name })) },
 });
 
-/** Who executes it can reach the leader alone, which has no room: nobody but the third node can keep a copy. */
+/**
+ * A worker reaches only the leader, whose disk is full, so only the unreachable third node could
+ * store a copy.
+ */
 const outOfReach: Drill = {
   scenery: { nodes: 3, network: { cutNoticedMinMs: 200, cutNoticedMaxMs: 400 } },
   play(stage) {
@@ -27,7 +33,7 @@ const outOfReach: Drill = {
   },
 };
 
-/** All copies of a file are lost before the module that takes it begins. */
+/** All copies of a file are lost before the module that consumes it starts. */
 const lostFile: Drill = {
   scenery: { nodes: 3 },
   play(stage) {
@@ -56,7 +62,7 @@ const lostFile: Drill = {
   },
 };
 
-/** The same work twice; in between all nodes give up what it left, as for want of room. */
+/** A cached module is submitted twice. In between, all nodes evict its outputs. */
 const forgottenResult: Drill = {
   scenery: { nodes: 3 },
   play(stage) {
@@ -73,7 +79,7 @@ const forgottenResult: Drill = {
   },
 };
 
-/** A node that never saw who submitted executes functions whose code is a blob. */
+/** Nodes that never saw the submitter run functions whose code is a blob. */
 const codeElsewhere: Drill = {
   scenery: { nodes: 4 },
   play(stage) {
@@ -93,7 +99,7 @@ const codeElsewhere: Drill = {
   },
 };
 
-/** A file is older than files are kept when the module that takes it begins. */
+/** A file outlives its retention period before the module that consumes it starts. */
 const oldAndNeeded: Drill = {
   scenery: { nodes: 3, blobRetentionMs: 1000, storage: { blobSweepMs: 500, blobRecentMs: 1000 } },
   play(stage) {
@@ -111,7 +117,10 @@ const oldAndNeeded: Drill = {
   },
 };
 
-/** The node of a module with a checkpoint is lost together with the file that it takes, which is another one when it is made again. */
+/**
+ * The node of a checkpointed module is lost together with the module's input, which has different
+ * content when it is rebuilt.
+ */
 const madeAgain: Drill = {
   scenery: { nodes: 4 },
   play(stage) {
@@ -134,7 +143,7 @@ const madeAgain: Drill = {
     const module = (): ModuleRecord | undefined =>
       [...(stage.leader.replica?.state.runs.values() ?? [])][0]?.modules[1];
     stage.until('a checkpoint', () => (module()?.checkpoint ?? null) !== null);
-    // Until others have it.
+    // Wait until the checkpoint is replicated.
     stage.run(500);
     const input = Object.values(module()!.run.modules[0]!.outcome!.files!)[0]!.cid;
     for (const { blobs } of cluster.nodes) blobs.lose(input);

@@ -1,8 +1,11 @@
-/** Drills for versions that work side by side: PROTOCOL §11. */
+/** Drills for clusters with mixed versions. See docs/internals/versions.md. */
 import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import type { Drill } from './drill.ts';
 
-/** Only the leader has the new version, for longer than it would wait if all had it. */
+/**
+ * Only the leader is upgraded, for longer than it would wait before raising the level if all nodes
+ * were.
+ */
 const firstUpgraded: Drill = {
   scenery: { nodes: 3, level: 0 },
   play(stage) {

@@ -1,4 +1,7 @@
-/** Drills for what a leader may commit, change and answer: rules 6, 9 and 10, §5, reads and the bounds of memory. */
+/**
+ * Drills for commits, membership changes, reads and memory bounds. See rules 6, 9 and 10 in
+ * docs/internals/raft.md.
+ */
 import { checkHistory } from '../history/check-history.ts';
 import { Recorder } from '../history/recorder.ts';
 import { SimClient } from '../history/sim-client.ts';
@@ -6,7 +9,10 @@ import type { SimNode } from '../sim-node.ts';
 import type { Drill } from './drill.ts';
 import { modulesOf, type Stage } from '../runner/stage.ts';
 
-/** Kills the leader at the moment when it alone knows of a commit. @returns the next one, before its Noop is committed. */
+/**
+ * Kills the leader while it alone knows of a commit.
+ * @returns The next leader, before its Noop is committed.
+ */
 function freshLeader(stage: Stage): SimNode {
   const old = stage.leader;
   const commit = (node: SimNode): number => stage.replica(node).raft.commitIndex;
@@ -48,7 +54,10 @@ const earlyRead: Drill = {
   },
 };
 
-/** The leader is held up, another one takes over, and a read that came in before is what the old one does first. */
+/**
+ * The leader is paused with a read pending. Another node takes over, and then the old leader
+ * resumes and handles the read first.
+ */
 const staleRead: Drill = {
   scenery: { nodes: 5 },
   play(stage) {
@@ -68,8 +77,8 @@ const staleRead: Drill = {
 };
 
 /**
- * A follower that was left out of the configuration keeps its old copy. It shows what the leader says while it sees the
- * leader, and has only its copy when it does not.
+ * A follower that was dropped from the configuration keeps its old replica. It serves the leader's
+ * state while it reaches the leader, and has only its stale replica otherwise.
  */
 const leftOutReader: Drill = {
   scenery: { nodes: 5, network: { cutNoticedMinMs: 100, cutNoticedMaxMs: 200 } },
@@ -109,7 +118,7 @@ const leftOutReader: Drill = {
   },
 };
 
-/** All lose power, and one without a log is back first. */
+/** All nodes lose power, and a node without a log restarts first. */
 const backFirst: Drill = {
   scenery: { nodes: 8 },
   play(stage) {
@@ -124,7 +133,7 @@ const backFirst: Drill = {
   },
 };
 
-/** A follower that led before has entries that nobody else has, where the new leader put others. */
+/** A former leader has uncommitted entries at indexes where the new leader wrote different ones. */
 const divergentTail: Drill = {
   scenery: { nodes: 3 },
   play(stage) {
@@ -143,7 +152,7 @@ const divergentTail: Drill = {
   },
 };
 
-/** Half-way through a change from five voters to three, only one of them answers. */
+/** During a change from five voters to three, only one follower responds. */
 const shrinkCutOff: Drill = {
   scenery: { nodes: 5 },
   play(stage) {
@@ -161,7 +170,7 @@ const shrinkCutOff: Drill = {
   },
 };
 
-/** The leader takes itself out of the configuration. */
+/** The leader removes itself from the configuration. */
 const leaderLeaves: Drill = {
   scenery: { nodes: 5 },
   play(stage) {
@@ -172,7 +181,10 @@ const leaderLeaves: Drill = {
   },
 };
 
-/** The final configuration reaches only those that lose their vote by it; then the leader is gone for ever. */
+/**
+ * The final configuration reaches only the voters that it demotes, and then the leader dies
+ * permanently.
+ */
 const finalOnlyToDemoted: Drill = {
   scenery: { nodes: 5 },
   play(stage) {
@@ -208,7 +220,7 @@ const finalOnlyToDemoted: Drill = {
   },
 };
 
-/** Somebody wants to make a voter of a standby that has heard nothing for a while. */
+/** The leader is asked to promote a standby that has been partitioned for a while. */
 const promoteDeaf: Drill = {
   scenery: { nodes: 7 },
   play(stage) {
@@ -232,7 +244,7 @@ const promoteDeaf: Drill = {
   },
 };
 
-/** A follower takes nothing any more, and its connection is not known to be gone. */
+/** A follower stops receiving, and the leader does not notice that the connection is dead. */
 const stalledFollower: Drill = {
   scenery: { nodes: 3, network: { cutNoticedMinMs: 60_000, cutNoticedMaxMs: 60_001 } },
   play(stage) {
@@ -243,7 +255,9 @@ const stalledFollower: Drill = {
   },
 };
 
-/** A voter was away for longer than the log reaches back: it gets a snapshot, then loses its power at a bad moment. */
+/**
+ * A voter falls behind the compacted log, receives a snapshot, and loses power while installing it.
+ */
 const snapshotToLaggard: Drill = {
   scenery: {
     nodes: 3,
@@ -270,8 +284,8 @@ const snapshotToLaggard: Drill = {
 };
 
 /**
- * A process dies when its newest entries are written and not synced. It comes back to a leader that has nothing new to
- * say and cannot hear it, so that the first thing it says is about what it read.
+ * A process dies with entries written but not synced. It restarts while the leader has nothing new
+ * to send and cannot hear it, so its first reply is based only on what it read from the page cache.
  */
 const killedWhileWriting: Drill = {
   scenery: { nodes: 3, diskMeanMs: 20 },
@@ -308,7 +322,7 @@ const killedWhileWriting: Drill = {
   },
 };
 
-/** Ordinary life: work, a leader that is killed, and everybody coming back. */
+/** Normal operation: the leader loses power under load and then comes back. */
 const ordinary: Drill = {
   scenery: {
     nodes: 5,

@@ -1,4 +1,4 @@
-/** Drills for limits, pauses, max-parallel and barriers: how runs stand beside each other. */
+/** Drills for scheduling policies: limits, pauses, max-parallel and barriers. */
 import type { RunPolicy } from '../../src/core/cell/spec/types.ts';
 import type { RunNumber } from '../../src/core/lib/ids.ts';
 import type { SimNode } from '../sim-node.ts';
@@ -7,12 +7,12 @@ import type { Drill } from './drill.ts';
 
 const SCENERY = { nodes: 3, slots: 2 } as const;
 const SECOND = { kind: 'ok', durationMs: 1000 } as const;
-/** Goes on for the whole of its grace when it is told to stop. */
+/** A module that uses its whole grace period when it is stopped. */
 const STUBBORN = { kind: 'late', durationMs: 20_000 } as const;
 const MUTEX = { policy: { priority: 0, limits: [{ key: 'printer', max: 1 }], hedgeFactor: 0 } };
 const ORDINARY: RunPolicy = { priority: 5, parallelMax: 0, barrier: 'none' };
 
-/** Everybody has room, and one may use the printer. */
+/** Several modules need the same mutex, and there are free slots for all of them. */
 const onePrinter: Drill = {
   scenery: SCENERY,
   play(stage) {
@@ -21,7 +21,10 @@ const onePrinter: Drill = {
   },
 };
 
-/** The run that uses the printer is cancelled, and takes its time to let go of it; another run waits for it. */
+/**
+ * The run that holds the mutex is cancelled and is slow to stop, while another run waits for the
+ * mutex.
+ */
 const printerInGrace: Drill = {
   scenery: SCENERY,
   play(stage) {
@@ -43,7 +46,7 @@ const printerInGrace: Drill = {
 const GROUP = { group: 'deploy', cancelInProgress: true, queue: 'single' } as const;
 const NOTHING = { name: 'drill', params: {}, env: {}, bundles: {} } as const;
 
-/** Two runs of one group, and room for both. */
+/** Two runs of one concurrency group are submitted, with free slots for both. */
 const oneDeployment: Drill = {
   scenery: SCENERY,
   play(stage) {
@@ -54,7 +57,7 @@ const oneDeployment: Drill = {
   },
 };
 
-/** The next run of the group cancels the one that is under way, which takes its time to stop. */
+/** A new run of a group cancels the run in progress, which is slow to stop. */
 const deploymentInGrace: Drill = {
   scenery: SCENERY,
   play(stage) {
@@ -65,7 +68,7 @@ const deploymentInGrace: Drill = {
   },
 };
 
-/** More modules than slots: some are ready when the run is paused. */
+/** A run with more modules than slots is paused while some modules are ready. */
 const pausedRun: Drill = {
   scenery: SCENERY,
   play(stage) {
@@ -105,7 +108,7 @@ const oneAtATime: Drill = {
   },
 };
 
-/** More items than slots: some are ready when the first ones fail. */
+/** A fail-fast list has more items than slots, so some are ready when the first ones fail. */
 const failingList: Drill = {
   scenery: SCENERY,
   play(stage) {
@@ -124,7 +127,10 @@ const failingList: Drill = {
   },
 };
 
-/** A pipeline twice, but for the name of its first module: on that depends what the second puts out and the third is given. */
+/**
+ * Two pipelines differ only in the name of their first module, which changes the input of the
+ * cached third module.
+ */
 const sameWorkOnOtherInputs: Drill = {
   scenery: SCENERY,
   play(stage) {
@@ -140,7 +146,7 @@ const sameWorkOnOtherInputs: Drill = {
   },
 };
 
-/** What the last module needs is done long before its wave begins. */
+/** The last module's dependency finishes long before the module's wave starts. */
 const unevenWaves: Drill = {
   scenery: SCENERY,
   play(stage) {
@@ -158,7 +164,7 @@ const unevenWaves: Drill = {
   },
 };
 
-/** Of three idle machines the one that gets the first module lacks something. */
+/** Of three idle nodes, the one that gets the first module fails every module. */
 const machineThatLacks: Drill = {
   scenery: SCENERY,
   play(stage) {

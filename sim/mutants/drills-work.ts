@@ -1,15 +1,18 @@
-/** Drills for claims, fences, sessions, request keys and the supervisor: PROTOCOL §4 and §6. */
+/**
+ * Drills for claims, fences, sessions, request keys and the supervisor. See
+ * docs/internals/leases.md and docs/internals/claims.md.
+ */
 import type { SimNode } from '../sim-node.ts';
 import type { Drill } from './drill.ts';
 import { modulesOf, type Stage } from '../runner/stage.ts';
 
 const SILENT = { cutNoticedMinMs: 60_000, cutNoticedMaxMs: 60_001 } as const;
-/** Longer than any session. */
+/** A module that runs longer than any session timeout. */
 const LONG = { kind: 'ok', durationMs: 20_000 } as const;
 const CLAIM_MS = 500;
 const EFFECTFUL = { effectful: true } as const;
 
-/** Modules enough for every node to have some. */
+/** Submits enough modules to occupy every node, and returns a busy follower. */
 function everywhere(
   stage: Stage,
   behaviour: Parameters<typeof modulesOf>[1],
@@ -21,7 +24,7 @@ function everywhere(
   return worker;
 }
 
-/** A node that executes effectful modules is cut off, and nobody notices but by its silence. */
+/** A node that runs effectful modules is partitioned, and its connections stay open. */
 const silentWorker: Drill = {
   scenery: { nodes: 5, network: SILENT },
   play(stage) {
@@ -30,7 +33,7 @@ const silentWorker: Drill = {
   },
 };
 
-/** The connection of a node is found dead long before its session ends. */
+/** A node's connection is detected as dead long before its session expires. */
 const deadSocket: Drill = {
   scenery: { nodes: 5, network: { cutNoticedMinMs: 200, cutNoticedMaxMs: 400 } },
   play(stage) {
@@ -39,7 +42,9 @@ const deadSocket: Drill = {
   },
 };
 
-/** Work keeps being assigned to a node behind a cut; all of it arrives long after its fence deadline. */
+/**
+ * Work is assigned to a partitioned node, and the assignments arrive long after its fence deadline.
+ */
 const lateAssign: Drill = {
   scenery: { nodes: 5, network: SILENT },
   play(stage) {
@@ -53,7 +58,10 @@ const lateAssign: Drill = {
   },
 };
 
-/** An effectful module ends behind a cut just in time; its result comes when another node has begun it again. */
+/**
+ * An effectful module finishes just in time on a partitioned node. Its result arrives after another
+ * node has restarted the module.
+ */
 const lateResult: Drill = {
   scenery: { nodes: 5, network: SILENT },
   play(stage) {
@@ -65,7 +73,7 @@ const lateResult: Drill = {
   },
 };
 
-/** The leader's answers do not arrive: the results are handed in again. */
+/** Drops the leader's replies to a worker, so that the worker resends its results. */
 function lostReplies(stage: Stage, behaviour: Parameters<typeof modulesOf>[1]): void {
   const slow = { attempts: 5, backoffMs: 5000, factor: 1, jitter: false, capMs: 5000 };
   const { leader } = stage;
@@ -85,7 +93,7 @@ const lostReplyToFailure: Drill = {
   play: (stage) => lostReplies(stage, { kind: 'fail', durationMs: 500 }),
 };
 
-/** A client that got no answer asks again, elsewhere, under the same key. */
+/** A client resubmits to another node with the same request key. */
 const submitTwice: Drill = {
   scenery: { nodes: 3 },
   play(stage) {
@@ -97,7 +105,10 @@ const submitTwice: Drill = {
   },
 };
 
-/** A node comes back with what its snapshot says, and is compared with those that never were away. */
+/**
+ * A node restarts from its snapshot, and its state is compared with that of the nodes that stayed
+ * up.
+ */
 const restored: Drill = {
   scenery: {
     nodes: 3,
@@ -119,7 +130,7 @@ const restored: Drill = {
   },
 };
 
-/** A module with two needs, of which one takes long. */
+/** A module has two dependencies, one of which is slow. */
 const twoNeeds: Drill = {
   scenery: { nodes: 3 },
   play(stage) {
@@ -135,7 +146,10 @@ const twoNeeds: Drill = {
   },
 };
 
-/** A module ends and another one takes its slot; a third finds room on another node at once. */
+/**
+ * A module ends and a second one takes its slot. A third must then be claimed at once on another
+ * node.
+ */
 const slotFreedOnce: Drill = {
   scenery: { nodes: 3, slots: 1 },
   play(stage) {
@@ -151,7 +165,7 @@ const slotFreedOnce: Drill = {
   },
 };
 
-/** The process of a node is killed under its modules and starts again at once. */
+/** A node's process is killed while its modules run, and restarts at once. */
 const killedWorker: Drill = {
   scenery: { nodes: 5 },
   play(stage) {
@@ -163,7 +177,7 @@ const killedWorker: Drill = {
   },
 };
 
-/** A node is gone for ever with what it held. */
+/** A node dies permanently while it holds claims. */
 const deadWorker: Drill = {
   scenery: { nodes: 5 },
   play(stage) {

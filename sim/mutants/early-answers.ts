@@ -1,4 +1,7 @@
-/** A mutant in the place of those who wait for their commands: the production code stays as it is. */
+/**
+ * A mutant that replaces the queue of pending proposals, so that the production code needs no flag
+ * for it.
+ */
 import { runIdOf } from '../../src/core/cell/spec/run-id.ts';
 import type { Command } from '../../src/core/cell/spec/types.ts';
 import { runOfEntry, type CellId, type LogIndex, type Term } from '../../src/core/lib/ids.ts';
@@ -19,11 +22,17 @@ export class EarlyAnswers extends Proposals {
   readonly #cell: CellId;
   readonly #isOn: () => boolean;
   readonly #acknowledged: (index: LogIndex, term: Term) => void;
-  /** Clients of the commands that are not appended yet; undefined for what no client asked for. */
+  /**
+   * The client callbacks of commands that are not appended yet; undefined for commands without a
+   * client.
+   */
   #clients: (ProposalDone | undefined)[] = [];
   #appending: (ProposalDone | undefined)[] = [];
 
-  /** @param acknowledged a client is told that its run is recorded at this index */
+  /**
+   * @param acknowledged Called with the entry's position when a client receives an early
+   * acknowledgement.
+   */
   constructor(
     cell: CellId,
     mutants: ReadonlySet<string>,

@@ -1,4 +1,7 @@
-/** A mutant beside the leader, which proposes what the leader would have to wait for: the production code stays as it is. */
+/**
+ * A mutant that proposes a level increase on the leader's behalf without waiting, so that the
+ * production code needs no flag for it.
+ */
 import type { NodeRuntime } from '../../src/runtime/node-runtime.ts';
 import type { Process } from '../kernel/kernel.ts';
 

@@ -1,4 +1,4 @@
-/** Plays a mutant's drill with one seed after the other until a checker speaks. */
+/** Runs a mutant's drill with successive seeds until a checker reports a violation. */
 import type { Violation } from '../cluster.ts';
 import type { Drill } from './drill.ts';
 import { drills, type DrillName } from './drills.ts';
@@ -9,11 +9,11 @@ import { Over, Stage, type StageInit } from '../runner/stage.ts';
 
 export interface Found extends Violation {
   readonly seed: string;
-  /** Seeds that were tried, this one included. */
+  /** Number of seeds tried, including this one. */
   readonly tried: number;
 }
 
-/** @returns what a checker says first. */
+/** Runs a drill and returns its first violation, if any. */
 export function playDrill(name: DrillName, init: StageInit): Violation | undefined {
   const drill: Drill | Scenario = drills[name];
   if ('proof' in drill) return playScenario(drill, init).violation;
@@ -27,7 +27,7 @@ export function playDrill(name: DrillName, init: StageInit): Violation | undefin
   return stage.cluster.violation;
 }
 
-/** Once, with this seed. */
+/** Runs the mutant's drill once with this seed. */
 export function playHunt(
   { mutant, partner, drill }: Hunt,
   seed: string,
@@ -37,12 +37,12 @@ export function playHunt(
   return playDrill(drill, { seed, mutants, ...(print === undefined ? {} : { print }) });
 }
 
-/** The same story with the rule in force: it must end well, or the drill proves nothing. */
+/** Runs the drill without the mutant. It must pass, or the drill proves nothing. */
 export function playControl({ partner, drill }: Hunt, seed: string): Violation | undefined {
   return playDrill(drill, { seed, mutants: new Set(partner === undefined ? [] : [partner]) });
 }
 
-/** @param seeds in this order. */
+/** Tries the seeds in order and returns the first violation. */
 export function hunt(row: Hunt, seeds: Iterable<string>): Found | undefined {
   let tried = 0;
   for (const seed of seeds) {

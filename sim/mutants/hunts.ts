@@ -1,17 +1,17 @@
 /**
- * How each mutant is caught: by which drill, by which invariant, with which seed. `npm run sim:mutants` goes through all
- * of them and says what to write here when a change of the code makes another seed find it.
+ * The drill, invariants and seed that catch each mutant. `npm run sim:mutants` checks all rows and
+ * prints the new seed when a code change moves it.
  */
 import type { DrillName } from './drills.ts';
 
 export interface Hunt {
   readonly mutant: string;
-  /** A second rule that has to be off for the first one to matter: a line of defence behind another. */
+  /** A second mutant that must also be enabled, because its rule would otherwise mask this one. */
   readonly partner?: string;
-  /** Those of PROTOCOL §9 that may notice it first. */
+  /** The invariants (docs/internals/invariants.md) that may detect the mutant first. */
   readonly invariants: readonly string[];
   readonly drill: DrillName;
-  /** One that finds it. */
+  /** A seed that catches the mutant. */
   readonly seed: string;
 }
 
@@ -194,8 +194,9 @@ export const hunts: readonly Hunt[] = [
 ];
 
 /**
- * Rules whose absence no history of this system shows, because another one stands before them. They stay: the other one
- * may be wrong, or a member older. Each is tested where it lives (test/core/raft/support).
+ * Redundant safeguards: no simulation detects these mutants, because another rule masks them. The
+ * rules stay in case the other rule is wrong or a member runs an older version. Unit tests cover
+ * each one (test/core/raft/support).
  */
 export const secondLines: readonly { readonly mutant: string; readonly why: string }[] = [
   {

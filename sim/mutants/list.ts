@@ -1,4 +1,4 @@
-/** Every rule that can be switched off by a flag that only tests set, wherever it lives. */
+/** Lists all mutants. A mutant disables one protocol rule through a flag that only tests set. */
 import { cellMutants, policyMutants } from '../../src/core/cell/spec/mutants.ts';
 import { raftMutants } from '../../src/core/raft/mutants.ts';
 import { runtimeMutants } from '../../src/runtime/mutants.ts';
@@ -9,12 +9,12 @@ import { timingMutants } from './timing.ts';
 
 export interface Mutant {
   readonly name: string;
-  /** Where PROTOCOL has it. */
+  /** The protocol rule that the mutant disables. */
   readonly rule: string;
   readonly breaks: string;
 }
 
-/** The rules of second copies have no drills yet: the slow model of test/core/cell catches them. */
+/** Hedging mutants have no drills yet; the reference model in test/core/cell catches them. */
 export const mutants: readonly Mutant[] = [
   ...raftMutants,
   ...cellMutants,

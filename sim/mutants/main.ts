@@ -1,4 +1,7 @@
-/** `npm run sim:mutants`: switches off one rule after the other and shows who notices. Ends with 1 if nobody does. */
+/**
+ * Entry point of `npm run sim:mutants`. It enables each mutant in turn, shows which checker catches
+ * it, and exits with 1 if one survives.
+ */
 import { stderr, stdout } from '../../src/terminal/standard-streams.ts';
 import { hunt, playControl, playHunt, type Found } from './hunt.ts';
 import { hunts, secondLines, type Hunt } from './hunts.ts';
@@ -63,7 +66,7 @@ function rowOf(name: string): Hunt {
   );
 }
 
-/** @returns what is wrong with it, or ''. */
+/** Describes why the mutant was not caught as expected, or returns '' if it was. */
 function judge(row: Hunt, found: Found | undefined, seeds: number): string {
   if (found === undefined) return `SURVIVES ${seeds} seeds`;
   if (!row.invariants.includes(found.invariant))

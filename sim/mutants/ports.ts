@@ -1,6 +1,7 @@
 /**
- * Mutants at the ports: a sync that the runtime asks for and that never happens is a sync that it forgot to ask for, and
- * a supervisor that does not kill is one that was never told. So the production code stays as it is.
+ * Mutants implemented in the simulated ports, so that the production code needs no flags for them.
+ * A sync that the disk skips is equivalent to one that the runtime never requested, and likewise
+ * for a kill that the supervisor skips.
  */
 import type { Clock } from '../../src/ports/clock.ts';
 import { storeInSteps, type Disk, type DiskDone, type DiskRoom } from '../../src/ports/disk.ts';
@@ -67,19 +68,22 @@ export const portMutants = [
 
 export type PortMutant = (typeof portMutants)[number]['name'];
 
-/** As in names.ts. */
+/** Matches log segment files, as named in names.ts. */
 const SEGMENT = /^log-/;
 
-/** A disk that leaves out the syncs of these mutants: they take no time and make nothing durable. */
+/**
+ * A disk that skips the syncs selected by the mutants. Those syncs complete at once and make
+ * nothing durable.
+ */
 export class ForgetfulDisk implements Disk {
   readonly #disk: Disk;
   readonly #clock: Clock;
   readonly #mutants: ReadonlySet<string>;
-  /** Something was written since the process began. */
+  /** Whether this process has written anything yet. */
   #wrote = false;
-  /** The last frame has entries. */
+  /** Whether the last frame written contains entries. */
   #entries = false;
-  /** Name that was synced or renamed last: what a sync of the folder is for. */
+  /** The file last synced or renamed, which is the one that a following directory sync is for. */
   #last = '';
 
   constructor(disk: Disk, clock: Clock, mutants: ReadonlySet<string>) {
@@ -97,7 +101,8 @@ export class ForgetfulDisk implements Disk {
   }
 
   writeAt(name: string, offset: number, bytes: Uint8Array, done: DiskDone): void {
-    // What was recovered is written anew, under another name, before anything else is.
+    // Recovery first rewrites the recovered data under another name, which does not count as a new
+    // write.
     if (!isRenewal(name)) {
       this.#wrote = true;
       if (isSegment(name)) this.#entries = hasEntries(bytes);

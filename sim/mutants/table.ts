@@ -1,4 +1,7 @@
-/** The table of docs/internals/scenarios.md, made from the same rows that the hunt goes through, so that it cannot go stale. */
+/**
+ * Generates the mutant table in docs/internals/scenarios.md from `hunts`, so that it cannot go
+ * stale.
+ */
 import { hunts, secondLines } from './hunts.ts';
 import { mutants } from './list.ts';
 
@@ -32,7 +35,7 @@ export function mutantTable(): string {
   return lines.join('\n');
 }
 
-/** @returns the page with the table of now in the place of the one it has; undefined if it has none. */
+/** Returns the page with its table regenerated, or undefined if it has no table. */
 export function withTable(page: string): string | undefined {
   const [from, to] = [page.indexOf(BEGIN), page.indexOf(END)];
   return from < 0 || to < from

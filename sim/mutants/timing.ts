@@ -1,4 +1,4 @@
-/** Mutants that are durations which nobody can set: the production code stays as it is. */
+/** Mutants that change internal timeouts, so that the production code needs no flags for them. */
 import type { Timing } from '../../src/runtime/init.ts';
 
 export const timingMutants = [
@@ -22,7 +22,10 @@ export const timingMutants = [
 
 type TimingMutant = (typeof timingMutants)[number]['name'];
 
-/** @param mutants asked anew each time: a scenario switches them on when its story begins */
+/**
+ * @param mutants Read on every access, because a scenario enables mutants only after the cluster
+ * has formed.
+ */
 export function mutatedTiming(timing: Timing, mutants: ReadonlySet<string>): Timing {
   const has = (name: TimingMutant): boolean => mutants.has(name);
   return {

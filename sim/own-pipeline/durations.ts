@@ -1,19 +1,25 @@
-/** How long the modules of somebody's pipeline take in the simulator, which executes none of them. */
+/**
+ * The simulated durations of the modules in a user's pipeline. The simulator does not execute them.
+ */
 import type { ModuleSpec } from '../../src/core/cell/spec/types.ts';
 import { suggest } from '../../src/pipeline/text/suggest.ts';
 import { DURATION_FORM, parseDuration } from '../../src/pipeline/text/units.ts';
 
 export interface Durations {
-  /** Of modules that are not named and declare none, ms. */
+  /** Duration in ms of modules that are not in `byModule` and declare none. */
   readonly otherwiseMs: number;
   readonly byModule: ReadonlyMap<string, number>;
-  /** Makes declared durations so many times as long. */
+  /** Multiplier for declared durations. */
   readonly factor: number;
 }
 
 const OTHERWISE_MS = 1000;
 
-/** @param texts `10s`, `name=10s,other=2m`, or `x10` (ten times as long as declared), each as often as wanted. @throws Error that quotes what does not fit. */
+/**
+ * Parses the values of `--duration`.
+ * @param texts Any number of `10s`, `name=10s,other=2m` or `x10` (ten times the declared duration).
+ * @throws Error that quotes the invalid part.
+ */
 export function readDurations(texts: readonly string[]): Durations {
   let otherwiseMs = OTHERWISE_MS;
   let factor = 1;
@@ -36,7 +42,7 @@ export function readDurations(texts: readonly string[]): Durations {
   return { otherwiseMs, byModule, factor };
 }
 
-/** @throws Error when a duration names a module that the pipeline does not have. */
+/** @throws Error if a duration names a module that the pipeline does not have. */
 export function checkDurations({ byModule }: Durations, modules: readonly ModuleSpec[]): void {
   const names = modules.map(({ name }) => name);
   for (const name of byModule.keys()) {
@@ -48,7 +54,9 @@ export function checkDurations({ byModule }: Durations, modules: readonly Module
   }
 }
 
-/** What was given for this module, what it declares, or the default, ms. */
+/**
+ * Returns a module's duration in ms: from `--duration`, else the declared one, else the default.
+ */
 export function durationOf(
   { byModule, otherwiseMs, factor }: Durations,
   { name, durationMs }: ModuleSpec,

@@ -1,4 +1,6 @@
-/** `npm run sim -- --pipeline FILE`: what would a partition do to this pipeline? */
+/**
+ * Implements `npm run sim -- --pipeline FILE`, which runs a user's pipeline under scripted faults.
+ */
 import { readFileSync } from 'node:fs';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
@@ -22,7 +24,7 @@ const LIMIT_AFTER_LAST_FAULT_MS = 600_000;
 
 type Print = (text: string) => void;
 
-/** @returns the exit code. */
+/** @returns The exit code. */
 export async function runPipeline(
   args: MainArguments,
   given: PipelineArguments,
@@ -50,7 +52,7 @@ interface Prepared {
   readonly remarks: readonly string[];
 }
 
-/** @throws Error in words for people: what does not fit in the script, the pipeline or its parameters. */
+/** @throws Error if the fault script, the pipeline or its parameters are invalid. */
 async function prepare(args: MainArguments, given: PipelineArguments): Promise<Prepared> {
   const { nodes, mutants, seeds } = args;
   const script = readScript(given, nodes);
@@ -84,7 +86,7 @@ function readText(file: string): string {
   }
 }
 
-/** The sum of all durations: no schedule takes longer without faults. */
+/** Returns the sum of all durations, an upper bound for any schedule without faults. */
 function criticalMs(modules: OwnRunInit['spec']['modules']): number {
   return modules.reduce(
     (sum, { action }) => sum + (action.type === 'run' ? Number(action.command.split(' ')[1]) : 0),
@@ -135,7 +137,7 @@ function exitCodeFor(own: OwnRun): number {
   return own.record()?.phase === 'succeeded' ? EXIT_OK : EXIT_RUN_FAILED;
 }
 
-/** How long the same run takes when nothing breaks. */
+/** Returns the duration of the same run without faults. */
 function healthy(init: OwnRunInit): number | undefined {
   const own = new OwnRun({ ...init, script: [] });
   own.form();

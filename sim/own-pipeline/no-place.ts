@@ -1,4 +1,7 @@
-/** Where the files and the code of a simulated run are put: nowhere. Nothing is executed, so that only their sizes are looked at. */
+/**
+ * A blob store that discards everything. A simulated run executes nothing, so only file sizes
+ * matter.
+ */
 import { stat } from 'node:fs/promises';
 import type { BlobPlace, NamedBlob } from '../../src/pipeline/files/param-files.ts';
 import { cidOf, DIGEST_BYTES } from '../../src/protocol/cid.ts';
@@ -11,6 +14,7 @@ export const noPlace: BlobPlace = {
   putTree: () => Promise.resolve(named(0)),
   putBytes: ({ byteLength }) => Promise.resolve(named(byteLength)),
   fetch: () => Promise.resolve(named(0)),
-  // How many a blob lists only a cluster knows; without any, whoever goes over them would execute nothing.
+  // Only a real cluster knows a tree's files. Report one, so that a `foreach` over the tree still
+  // runs.
   files: () => Promise.resolve([{ path: 'file', ...named(0), executable: false }]),
 };

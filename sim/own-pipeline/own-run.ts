@@ -1,4 +1,4 @@
-/** One run of one pipeline in a formed cluster, with the faults of a script and nothing else. */
+/** Simulates one run of a pipeline on a formed cluster, with only the faults from a script. */
 import { isRunFinal, type RunRecord } from '../../src/core/cell/state/state.ts';
 import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import type { RunId } from '../../src/core/lib/ids.ts';
@@ -12,9 +12,9 @@ import type { ScriptLine } from './script.ts';
 import { ScriptPlayer } from './script-player.ts';
 import { Submission } from './submission.ts';
 
-/** For nodes to settle before anything is asked of them. */
+/** Time for the nodes to settle before the run is submitted. */
 const SETTLE_MS = 2000;
-/** After the end of the run, so that everybody has heard of it. */
+/** Time simulated after the run ends, so that all nodes learn of it. */
 const AFTER_MS = 1000;
 
 export interface OwnRunInit {
@@ -23,7 +23,7 @@ export interface OwnRunInit {
   readonly slots: number;
   readonly spec: RunSpec;
   readonly script: readonly ScriptLine[];
-  /** Virtual ms from the submission. */
+  /** Time limit in virtual ms, measured from the submission. */
   readonly limitMs: number;
   readonly mutants: readonly string[];
 }
@@ -35,7 +35,7 @@ export class OwnRun {
   #player: ScriptPlayer | undefined;
   /** Virtual time of the submission. */
   originMs = 0;
-  /** From the submission to the end of the run; undefined while it has not ended. */
+  /** Time from the submission to the end of the run; undefined until it has ended. */
   durationMs: number | undefined;
 
   constructor(init: OwnRunInit) {
@@ -56,12 +56,12 @@ export class OwnRun {
     return this.#submission?.accepted?.runId;
   }
 
-  /** Lines of the script that happened before the end. */
+  /** Number of script lines performed before the run ended. */
   get performed(): number {
     return this.#player?.performed ?? 0;
   }
 
-  /** All nodes in one cell with its voters. */
+  /** Boots all nodes and waits until they form one cell with all its voters. */
   form(): void {
     const { cluster } = this;
     for (const node of cluster.nodes) cluster.bootNode(node);
@@ -73,7 +73,7 @@ export class OwnRun {
     this.originMs = cluster.kernel.now;
   }
 
-  /** Submits, plays the script, waits for the end. */
+  /** Submits the run, performs the script and waits for the run to end. */
   play(): void {
     const { cluster } = this;
     this.#player = new ScriptPlayer(cluster, this.originMs);
@@ -89,7 +89,7 @@ export class OwnRun {
     this.#player.stop();
   }
 
-  /** As the replica sees it that has applied most. */
+  /** Returns the run from the most up-to-date replica. */
   record(): RunRecord | undefined {
     const accepted = this.#submission?.accepted;
     if (accepted === undefined) return undefined;

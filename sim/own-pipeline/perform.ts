@@ -1,4 +1,4 @@
-/** Does to a cluster what a script or a person wants. */
+/** Applies the fault actions of a script or an interactive user to a cluster. */
 import type { NodeId } from '../../src/core/lib/ids.ts';
 import type { Cluster } from '../cluster.ts';
 import { bothWays, type Path } from '../faults/partitions.ts';
@@ -12,7 +12,10 @@ export class Performer {
     this.#cluster = cluster;
   }
 
-  /** @returns what undoes it. */
+  /**
+   * Performs an action.
+   * @returns A function that undoes it, if it can be undone.
+   */
   do(action: ScriptAction): (() => void) | undefined {
     switch (action.type) {
       case 'cut':

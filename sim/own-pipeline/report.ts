@@ -1,4 +1,4 @@
-/** What came of somebody's run, against the same run without faults. */
+/** Summarises a simulated run and compares it with the same run without faults. */
 import type { RunRecord } from '../../src/core/cell/state/state.ts';
 import { formatDuration } from '../../src/pipeline/text/units.ts';
 import type { ExecutionRecord } from '../ledger.ts';
@@ -7,7 +7,7 @@ import { readable } from '../timeline/names.ts';
 import type { OwnRun } from './own-run.ts';
 import { shownReason } from '../../src/core/cell/spec/sentences.ts';
 
-/** Names in one line; more are counted. */
+/** Maximum number of names in one line. Further names are only counted. */
 const NAMES_MAX = 8;
 
 function named(names: readonly string[]): string {
@@ -20,7 +20,10 @@ function plural(count: number, one: string): string {
   return `${count} ${one}${count === 1 ? '' : 's'}`;
 }
 
-/** `label  text` lines. @param healthyMs the same run without faults; undefined when there was nothing to compare with. */
+/**
+ * Formats the summary as `label text` lines.
+ * @param healthyMs Duration of the same run without faults, if there is one to compare with.
+ */
 export function formatOwnRun(
   own: OwnRun,
   reigns: readonly Reign[],
@@ -52,7 +55,7 @@ function resultText(
   return `${record.phase === 'succeeded' ? '✓' : '✗'} ${record.phase} after ${formatDuration(own.durationMs)}${compared}${record.reason === '' ? '' : `: ${readable(shownReason(record.reason))}`}`;
 }
 
-/** Why it goes no further, as far as the cluster can say. */
+/** Describes the state of an unfinished run and the faults that may be blocking it. */
 function pendingText({ cluster }: OwnRun, record: RunRecord): string {
   const open = record.modules.filter(({ phase }) => phase !== 'succeeded');
   const leader = cluster.leader();
@@ -110,7 +113,7 @@ function executionText(
   return `${readable(node)}${how}`;
 }
 
-/** `n1 to 5.2 s, nobody for 1.1 s, n3 to the end`. */
+/** Describes the sequence of leaders and the leaderless periods between them. */
 function leadersText(reigns: readonly Reign[], { cluster, originMs }: OwnRun): string {
   const endMs = cluster.kernel.now - originMs;
   const parts: string[] = [];

@@ -1,20 +1,20 @@
-/** Does what a script says, when it says so. */
+/** Performs the lines of a fault script at their scheduled times. */
 import type { Cluster } from '../cluster.ts';
 import { Performer } from './perform.ts';
 import type { ScriptAction, ScriptLine } from './script.ts';
 
-/** While nobody leads, a fault that is meant for the leader waits, and looks again after this long. */
+/** A fault that targets the leader is retried at this interval while there is no leader. */
 const LOOK_AGAIN_MS = 20;
 
 export class ScriptPlayer {
   readonly #cluster: Cluster;
   readonly #performer: Performer;
   readonly #originMs: number;
-  /** Lines that have happened. */
+  /** Number of lines performed so far. */
   performed = 0;
   #stopped = false;
 
-  /** @param originMs virtual time that the script counts from. */
+  /** @param originMs The virtual time that script times are relative to. */
   constructor(cluster: Cluster, originMs: number) {
     this.#cluster = cluster;
     this.#performer = new Performer(cluster);
@@ -26,7 +26,7 @@ export class ScriptPlayer {
       this.#cluster.kernel.at(this.#originMs + line.atMs, undefined, () => this.#perform(line));
   }
 
-  /** What has not happened yet never will. */
+  /** Cancels all lines that have not been performed yet. */
   stop(): void {
     this.#stopped = true;
   }

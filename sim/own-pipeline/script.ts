@@ -1,44 +1,45 @@
 /**
- * The faults that somebody wants to see, as text: `TIME FAULT [for DURATION]`, one a line, times from the submission.
+ * Parses fault scripts. Each line is `TIME FAULT [for DURATION]`, with times relative to the
+ * submission.
  *
  * ```text
- * 5s   cut a,b|c,d,e            nothing between {n1, n2} and {n3, n4, n5}, both ways
- * 5s   cut a->b,c               nothing from n1 to n2 and n3; the other way still works
- * 5s   cut leader for 10s       whoever leads then is alone for 10 s
- * 20s  heal                     every path works again; `heal a|b`: only those between n1 and n2
- * 8s   kill leader              kill -9; `for 3s`: starts again after that
- * 8s   power n2,n3              the machine loses power, and what was not synced
- * 12s  start n2                 also `start all`: everybody who is down
- * 8s   pause n4 for 6s          SIGSTOP and SIGCONT; `sleep` is a laptop's lid
- * 8s   slow n1 20ms             each turn of its event loop takes so long
+ * 5s   cut a,b|c,d,e            partition {n1, n2} from {n3, n4, n5} in both directions
+ * 5s   cut a->b,c               block traffic from n1 to n2 and n3 only
+ * 5s   cut leader for 10s       isolate the current leader for 10 s
+ * 20s  heal                     restore all links; `heal a|b` restores only n1 and n2
+ * 8s   kill leader              kill -9; with `for 3s` it restarts after 3 s
+ * 8s   power n2,n3              lose power, and with it all unsynced writes
+ * 12s  start n2                 `start all` starts every node that is down
+ * 8s   pause n4 for 6s          SIGSTOP and SIGCONT; `sleep` suspends the machine instead
+ * 8s   slow n1 20ms             make each event-loop turn take 20 ms
  * ```
  */
 import { suggest } from '../../src/pipeline/text/suggest.ts';
 import { DURATION_FORM, parseDuration } from '../../src/pipeline/text/units.ts';
 
-/** A node by its position, or whoever it is at that moment: the leader, a node that does not lead, all. */
+/** A node index, or a role that is resolved when the fault happens. */
 export type Target = number | 'leader' | 'follower' | 'all';
 
-/** `names` of what may be broken, or `paths` between groups. */
+/** A fault or repair that applies to nodes or to the links between groups of nodes. */
 export type ScriptAction =
-  /** Nothing passes between any two of the groups; a single group is cut off from everybody else. */
+  /** Partitions the groups from each other. A single group is partitioned from all other nodes. */
   | { readonly type: 'cut'; readonly groups: readonly (readonly Target[])[] }
   | { readonly type: 'cutOneWay'; readonly from: readonly Target[]; readonly to: readonly Target[] }
-  /** No groups: everything. */
+  /** Heals the links between the groups, or all links if there are no groups. */
   | { readonly type: 'heal'; readonly groups: readonly (readonly Target[])[] }
   | {
       readonly type: 'kill' | 'power' | 'start' | 'pause' | 'sleep' | 'resume';
       readonly nodes: readonly Target[];
     }
-  /** `turnMs` 0: as fast as before. */
+  /** A `turnMs` of 0 restores normal speed. */
   | { readonly type: 'slow'; readonly nodes: readonly Target[]; readonly turnMs: number };
 
 export interface ScriptLine {
   readonly atMs: number;
-  /** Undone after this long; undefined = never. */
+  /** The fault is undone after this many ms; undefined means never. */
   readonly forMs: number | undefined;
   readonly action: ScriptAction;
-  /** As written. */
+  /** The line as the user wrote it. */
   readonly text: string;
 }
 
@@ -74,7 +75,10 @@ const aliases: Readonly<Record<string, Verb>> = {
 const undone: readonly Verb[] = ['cut', 'kill', 'power', 'pause', 'sleep', 'slow'];
 const roles = ['leader', 'follower', 'all'] as const;
 
-/** @throws Error that quotes the line and says what would fit. @param nodes how many there are. */
+/**
+ * @param nodes Number of nodes in the cluster.
+ * @throws Error that quotes the line and describes the expected form.
+ */
 export function parseScriptLine(text: string, source: string, nodes: number): ScriptLine {
   const fail = (why: string): never => {
     throw new Error(`${source} '${text.trim()}': ${why}`);
@@ -105,7 +109,7 @@ export function parseScriptLine(text: string, source: string, nodes: number): Sc
   };
 }
 
-/** Empty lines and `#` comments are skipped. */
+/** Parses a script file, skipping empty lines and `#` comments. */
 export function parseScript(text: string, source: string, nodes: number): ScriptLine[] {
   return text.split('\n').flatMap((line, index) => {
     const bare = line.replace(/#.*$/, '').trim();
@@ -205,7 +209,7 @@ class ActionReader {
     return names.map((name) => this.#target(name.toLowerCase()));
   }
 
-  /** `n2`, `2`, `b`, `leader`. */
+  /** Parses a target such as `n2`, `2`, `b` or `leader`. */
   #target(name: string): Target {
     const role = roles.find((known) => known === name);
     if (role !== undefined) return role;

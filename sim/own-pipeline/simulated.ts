@@ -1,4 +1,7 @@
-/** Somebody's run as the simulator can execute it: the same graph, retries, timeouts and cpu, time instead of work. */
+/**
+ * Converts a user's run for the simulator. The graph, retries, timeouts and CPU are kept, but
+ * modules only take time.
+ */
 import { isOwnTool } from '../../src/core/cell/spec/builtin-tools.ts';
 import { filesOfParam } from '../../src/core/cell/spec/files.ts';
 import type { Json, ModuleSpec, RunSpec } from '../../src/core/cell/spec/types.ts';
@@ -7,11 +10,11 @@ import { checkDurations, durationOf, type Durations } from './durations.ts';
 
 export interface Simulated {
   readonly spec: RunSpec;
-  /** What is left out, in words for people. */
+  /** Notes for the user about what the simulation ignores. */
   readonly remarks: readonly string[];
 }
 
-/** @throws Error in one sentence when no node of this simulation could ever execute a module, or a duration names none. */
+/** @throws Error if a module fits on no simulated node, or a duration names an unknown module. */
 export function simulatedRun(spec: RunSpec, durations: Durations, slots: number): Simulated {
   checkDurations(durations, spec.modules);
   const wide = spec.modules.filter(({ requires }) => requires.cpu > slots);
@@ -60,7 +63,7 @@ export function simulatedRun(spec: RunSpec, durations: Durations, slots: number)
   };
 }
 
-/** @returns undefined when a module makes the list. */
+/** Returns a module's `foreach` items, or undefined if another module produces the list. */
 function itemsOf({ foreach }: ModuleSpec, { params }: RunSpec): readonly Json[] | undefined {
   if (foreach?.source.type === 'list') return foreach.source.values;
   const files =

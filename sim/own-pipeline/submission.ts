@@ -1,10 +1,12 @@
-/** Somebody who wants a run: asks one node after the other, with the same request key, until one says yes. */
+/**
+ * Submits a run by trying one node after another with the same request key until one accepts it.
+ */
 import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import type { RunId, RunNumber } from '../../src/core/lib/ids.ts';
 import type { SkeinError } from '../../src/errors.ts';
 import type { Cluster } from '../cluster.ts';
 
-/** A client asks another node after this long. */
+/** The client tries another node after waiting this long for a reply. */
 const ANSWER_MS = 3000;
 const AGAIN_MS = 200;
 
@@ -17,7 +19,7 @@ export class Submission {
   readonly #cluster: Cluster;
   readonly #spec: RunSpec;
   readonly #key: string;
-  /** The answer that counts. */
+  /** The accepted run, from the first successful reply. */
   accepted: Accepted | undefined;
 
   constructor(cluster: Cluster, spec: RunSpec, key: string) {

@@ -1,4 +1,7 @@
-/** The blobs of one machine in virtual time: what was finished survives every crash, parts survive a kill but not a power cut. */
+/**
+ * The simulated blob store. Finished blobs survive every crash; partial downloads survive a kill
+ * but not a power loss.
+ */
 import { sha256 } from '@noble/hashes/sha2.js';
 import type { Cid } from '../../src/core/lib/ids.ts';
 import type {
@@ -13,9 +16,9 @@ import type { DiskRoom } from '../../src/ports/disk.ts';
 import type { Clock } from '../../src/ports/clock.ts';
 
 const OPERATION_MS = 0.3;
-/** From when somebody waits for a small blob to be synced until it is. */
+/** Time to sync a small blob once a caller waits for the sync. */
 const SETTLE_MS = 30;
-/** The same of one that nobody waits for. */
+/** Time until a small blob is synced if no caller waits for it. */
 const LAZY_MS = 40_000;
 const BYTES_PER_MS = 1_000_000;
 
@@ -23,36 +26,48 @@ interface Whole {
   bytes: Uint8Array;
   readonly manifest: Uint8Array | undefined;
   usedAt: number;
-  /** It came from another node. */
+  /** Whether the blob was fetched from another node. */
   readonly fetched?: boolean;
-  /** Somebody wrote to the file, as a module with the rights to do so may. */
+  /** Whether another program, such as a module with write access, modified the file. */
   written?: boolean;
-  /** A bit has changed and no time with it: whoever reads the file on this machine believes it. */
+  /**
+   * Whether a bit flipped without changing the modification time, so that local readers cannot
+   * detect it.
+   */
   rotten?: boolean;
-  /** Not synced yet. */
+  /** Whether the blob is not synced yet. */
   loose?: boolean;
-  /** To be compared before it is used. */
+  /** Whether the content must be verified before the blob is used. */
   unsealed?: boolean;
 }
 
-/** What lies on the disk, through all processes of the machine. */
+/** The blobs on one machine's disk. They persist across restarts of the node. */
 export class BlobShelf {
   readonly whole = new Map<Cid, Whole>();
   readonly parts = new Map<Cid, Uint8Array>();
-  /** When each was written to last, wall ms. */
+  /** Wall time in ms of the last write to each partial blob. */
   readonly partsAt = new Map<Cid, number>();
   readonly pins = new Set<Cid>();
-  /** Whole ones that a fault took or changed, or time, until they come again and are durable at once. */
+  /**
+   * Blobs that were lost or corrupted by a fault, or expired as copies. A blob leaves the set when
+   * it is stored durably again.
+   */
   readonly harmed = new Set<Cid>();
-  /** For so long after its last use a copy is kept unasked, ms: a result that takes longer may name a holder that has it no more. */
+  /**
+   * Time in ms for which a copy is kept after its last use. A result that takes longer may name a
+   * holder that has already deleted its copy.
+   */
   sparedMs = Infinity;
-  /** Made on this machine, and removed after that time: what it promised others is over, what it left itself must be there. */
+  /**
+   * Locally produced blobs that were deleted after `sparedMs`. That is allowed for a copy held for
+   * another node, but not for the node's own outputs.
+   */
   readonly expired = new Set<Cid>();
-  /** Called before the node takes a whole one away. */
+  /** Called before the node deletes a complete blob. */
   onRemoving: ((cid: Cid) => void) | undefined;
-  /** Room for all bytes together: what is beyond is refused. */
+  /** Capacity in bytes. Writes beyond it fail. */
   bytesMax = Infinity;
-  /** What the disk says its size is: it may say more than it takes. */
+  /** The size that the disk reports, which may differ from its real capacity. */
   bytesTold = Infinity;
 
   get bytes(): number {
@@ -62,37 +77,42 @@ export class BlobShelf {
     return sum;
   }
 
-  /** As if it had been stored in some other way. @param manifest of a file of several chunks. @param usedAt wall ms. */
+  /**
+   * Stores a blob directly, bypassing the port.
+   * @param manifest The manifest of a file with several chunks.
+   * @param usedAt Wall time in ms.
+   */
   put(cid: Cid, bytes: Uint8Array, manifest?: Uint8Array, usedAt = 0): void {
     this.keep(cid, { bytes, manifest, usedAt });
   }
 
-  /** It has come, or come once more. */
+  /** Stores or replaces a complete blob. */
   keep(cid: Cid, whole: Whole): void {
     this.whole.set(cid, whole);
     if (whole.loose !== true) this.harmed.delete(cid);
     this.expired.delete(cid);
   }
 
-  /** A fault takes a whole blob, and nobody is told. */
+  /** Deletes a complete blob as a fault, without notifying the node. */
   lose(cid: Cid): void {
     if (this.whole.delete(cid)) this.harmed.add(cid);
   }
 
   powerLost(): void {
     this.parts.clear();
-    // What was not synced has its name and its length, and not its bytes: the worst that file systems do.
+    // An unsynced blob keeps its name and length but loses its content, which is the worst case on
+    // real file systems.
     for (const whole of this.whole.values())
       if (whole.loose === true) whole.bytes = new Uint8Array(whole.bytes.byteLength);
   }
 
-  /** Somebody writes to a whole blob. */
+  /** Simulates another program writing to a complete blob. */
   write(cid: Cid, offset: number): void {
     this.flip(cid, offset);
     Object.assign(this.whole.get(cid)!, { written: true, rotten: false });
   }
 
-  /** Bit rot, in a whole blob or in what arrived of one. */
+  /** Flips a bit in a complete or partial blob. */
   flip(cid: Cid, offset: number): void {
     const whole = this.whole.get(cid);
     const bytes = (whole?.bytes ?? this.parts.get(cid))?.slice();
@@ -104,7 +124,10 @@ export class BlobShelf {
   }
 }
 
-/** The same part, at least so long. Files come in hundreds of pieces: they are not copied for each. */
+/**
+ * Extends a partial blob to at least `length` bytes. The buffer doubles, because files arrive in
+ * hundreds of pieces.
+ */
 function grown(part: Uint8Array, length: number): Uint8Array {
   if (length <= part.byteLength) return part;
   if (part.byteOffset + length <= part.buffer.byteLength)
@@ -114,11 +137,11 @@ function grown(part: Uint8Array, length: number): Uint8Array {
   return room.subarray(0, length);
 }
 
-/** The port as one process sees it: callbacks of a dead process never fire. */
+/** The BlobStore port of one process. Callbacks never fire after the process has died. */
 export class SimBlobStore implements BlobStore {
   readonly #shelf: BlobShelf;
   readonly #clock: Clock;
-  /** Written by this process and not synced, and who waits for that. */
+  /** The unsynced blobs written by this process, with the callbacks waiting for their sync. */
   readonly #loose = new Map<Cid, BlobDone[]>();
 
   constructor(shelf: BlobShelf, clock: Clock) {
@@ -177,7 +200,7 @@ export class SimBlobStore implements BlobStore {
 
   write(cid: Cid, bytes: Uint8Array, done: BlobDone): void {
     this.#later(bytes.byteLength, () => {
-      // What is durable stays so, whoever brings the same once more.
+      // A durable blob stays durable when it is written again.
       const present = this.#shelf.whole.get(cid);
       if (
         present !== undefined &&
@@ -301,7 +324,7 @@ export class SimBlobStore implements BlobStore {
   remove(cid: Cid, done: BlobDone): void {
     const removed = this.#shelf.whole.get(cid);
     this.#later(0, () => {
-      // What came again meanwhile stays.
+      // Keep the blob if it was stored again in the meantime.
       if (this.#shelf.whole.get(cid) !== removed) return done();
       if (removed !== undefined) this.#shelf.onRemoving?.(cid);
       if (removed !== undefined && this.#clock.wall() - removed.usedAt >= this.#shelf.sparedMs)

@@ -1,4 +1,4 @@
-/** Content of one simulated file; grows by doubling, holes are zeros. */
+/** The content of a simulated file. The buffer grows by doubling, and holes read as zeros. */
 export class ByteFile {
   #buffer: Uint8Array = new Uint8Array(0);
   #length = 0;
@@ -29,7 +29,7 @@ export class ByteFile {
     return this.#buffer.slice(0, this.#length);
   }
 
-  /** Not a copy: valid until the next change. */
+  /** Returns the content without copying. The view is valid until the next change. */
   view(): Uint8Array {
     return this.#buffer.subarray(0, this.#length);
   }

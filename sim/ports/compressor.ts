@@ -1,20 +1,20 @@
 /**
- * Compression in virtual time: runs of equal bytes, so that a seed tells the same story with every Node.js. Takes about
- * as long as the real one.
+ * A simulated compressor. It uses run-length encoding, so that a seed has the same history on every
+ * Node.js version, and takes about as long as the real one.
  */
 import type { Clock } from '../../src/ports/clock.ts';
 import { SAVING_MIN, type Compressor } from '../../src/ports/compressor.ts';
 
 const CALL_MS = 0.1;
 const BYTES_PER_MS = 200_000;
-/** One byte tells how long a run is. */
+/** Longest run of equal bytes, since one byte encodes the length. */
 const RUN_MAX = 256;
 
 export class SimCompressor implements Compressor {
   readonly #clock: Clock;
   readonly #slowness: () => number;
 
-  /** @param slowness how many times as long it takes at the moment. */
+  /** @param slowness Returns the current multiplier for the compression time. */
   constructor(clock: Clock, slowness = (): number => 1) {
     this.#clock = clock;
     this.#slowness = slowness;

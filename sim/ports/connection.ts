@@ -1,6 +1,6 @@
 /**
- * One simulated TCP connection with three channels. Each side has an `End`: the two sides learn at different moments
- * that the connection is gone, and what one side sent into it meanwhile is lost.
+ * A simulated TCP connection with several channels. Each side has its own `End`, because the two
+ * sides learn at different times that the connection is gone. Anything sent in between is lost.
  */
 import type { NodeId } from '../../src/core/lib/ids.ts';
 import type { Channel } from '../../src/ports/transport.ts';
@@ -12,7 +12,10 @@ import {
 import type { NetworkPath } from './network-path.ts';
 import type { ConnectionEnd, Endpoint, Medium } from './network-types.ts';
 
-/** The messages of one event-loop turn to one peer on one channel: they leave, and are lost, together. */
+/**
+ * The messages sent to one peer on one channel in one event-loop turn. They are delivered or lost
+ * together.
+ */
 interface Frame {
   readonly turn: number;
   readonly messages: Uint8Array[];
@@ -23,17 +26,17 @@ const channels: readonly Channel[] = ['raft', 'work', 'bulk', 'blob'];
 
 interface Lane {
   readonly channel: Channel;
-  /** Frame that the present turn still adds to. */
+  /** The frame that the current turn is still adding to. */
   open: Frame | undefined;
-  /** Left the process and found the path full, oldest first. */
+  /** Frames that were sent while the path was full, oldest first. */
   readonly backlog: Frame[];
-  /** Times that the oldest of them was sent again. */
+  /** Number of retransmissions of the oldest frame in the backlog. */
   retries: number;
-  /** Virtual time at which the last byte sent so far leaves. */
+  /** Virtual time at which the last queued byte has been transmitted. */
   busyUntil: number;
-  /** Arrival of the last frame in order: the next one never comes before it. */
+  /** Arrival time of the last in-order frame. The next frame never arrives earlier. */
   lastArrival: number;
-  /** Arrived at a cut: TCP retransmits them, in order, once the path is free. */
+  /** Frames that hit a partition. TCP retransmits them in order once the path heals. */
   stalled: Frame[];
   queuedBytes: number;
 }
@@ -61,7 +64,10 @@ export class End implements ConnectionEnd {
     return this.#lanes[channel]?.queuedBytes ?? 0;
   }
 
-  /** @returns false when the queue of this channel is full. */
+  /**
+   * Queues a message.
+   * @returns false if the channel's queue is full.
+   */
   send(channel: Channel, bytes: Uint8Array): boolean {
     const lane = (this.#lanes[channel] ??= newLane(channel));
     if (lane.queuedBytes + bytes.length > CHANNEL_QUEUE_BYTES_MAX) return false;
@@ -78,7 +84,7 @@ export class End implements ConnectionEnd {
     return true;
   }
 
-  /** The path to the other side is free again: what was stalled goes on. */
+  /** Resends the stalled frames after the path has healed. */
   retransmit(): void {
     for (const channel of channels) {
       const lane = this.#lanes[channel];
@@ -107,7 +113,7 @@ export class End implements ConnectionEnd {
     if (lane.backlog.length === 1) this.#pump(lane);
   }
 
-  /** Puts on the path what has room there, oldest first. */
+  /** Transmits backlog frames, oldest first, while the path has capacity. */
   #pump(lane: Lane): void {
     const { kernel, options, figures } = this.#network;
     for (let frame = lane.backlog[0]; frame !== undefined; frame = lane.backlog[0]) {
@@ -200,7 +206,7 @@ export class End implements ConnectionEnd {
       this.other.owner.receive(this.owner.self, this.other, lane.channel, frame.messages);
   }
 
-  /** The network breaks the connection under both sides; each learns it after its own delay. */
+  /** Resets the connection. Each side notices after its own delay. */
   reset(): void {
     for (const end of [this, this.other]) {
       if (end.open)
@@ -208,7 +214,7 @@ export class End implements ConnectionEnd {
     }
   }
 
-  /** This side knows that the connection is gone; the other one is told if the path allows it. */
+  /** Closes this side and notifies the other side if the path allows it. */
   close(): void {
     if (!this.open) return;
     this.open = false;
@@ -216,7 +222,10 @@ export class End implements ConnectionEnd {
     this.owner.closed(this);
   }
 
-  /** FIN or RST: arrives unless the path is cut or the machine is without power, else the other side has to time out. */
+  /**
+   * Sends a FIN or RST. If the path is blocked or this machine has no power, the other side has to
+   * time out instead.
+   */
   tellOther(): void {
     const network = this.#network;
     if (!this.other.open || this.#isCut() || !this.owner.host.powered) return;

@@ -1,11 +1,12 @@
 /**
- * What a simulated disk holds, apart from who is using it: it outlives every incarnation of its node. Each file exists
- * twice, as the page cache has it and as it would be found after a power cut; so does the folder.
+ * The contents of a simulated disk, which persist across restarts of its node. Each file, and the
+ * directory, is kept in two versions: as the page cache has it, and as it would be after a power
+ * loss.
  */
 import type { Random } from '../../src/ports/random.ts';
 import { ByteFile } from './byte-file.ts';
 
-/** Unit in which an interrupted write survives or not. */
+/** An interrupted write survives or is lost in units of this size. */
 export const SECTOR_BYTES = 512;
 
 export type FileChange =
@@ -20,11 +21,11 @@ type FolderChange =
 interface SimFile {
   readonly cached: ByteFile;
   readonly durable: ByteFile;
-  /** What distinguishes the two, in order. */
+  /** The changes that are in `cached` but not yet in `durable`, in order. */
   unsynced: FileChange[];
 }
 
-/** How many unsynced changes a power cut left whole, left in part, or took. */
+/** Counts of the unsynced changes that a power loss kept, tore or lost. */
 export interface CrashReport {
   readonly kept: number;
   readonly torn: number;
@@ -39,12 +40,12 @@ export class Platter {
   #namesVersion = 0;
   #image: { readonly version: number; readonly files: ReadonlyMap<string, Uint8Array> } | undefined;
 
-  /** Rises whenever something became durable. */
+  /** Increases whenever data becomes durable. */
   get version(): number {
     return this.#version;
   }
 
-  /** Rises whenever the durable folder names other files. */
+  /** Increases whenever the durable directory entries change. */
   get namesVersion(): number {
     return this.#namesVersion;
   }
@@ -57,7 +58,7 @@ export class Platter {
     return this.#file(name).cached.copy();
   }
 
-  /** 0 for a file that does not exist. */
+  /** Returns the length of a file, or 0 if it does not exist. */
   lengthOf(name: string): number {
     return this.#names.get(name)?.cached.length ?? 0;
   }
@@ -86,7 +87,11 @@ export class Platter {
     this.#folderChanges.push({ type: 'remove', name });
   }
 
-  /** Call when a sync begins. @returns makes durable what had been changed by then; `keep` false: forgets it instead. */
+  /**
+   * Starts a sync.
+   * @returns A function that completes it: the changes made so far become durable, or are discarded
+   * if `keep` is false.
+   */
   beginSync(name: string): (keep: boolean) => void {
     const file = this.#file(name);
     const count = file.unsynced.length;
@@ -98,7 +103,7 @@ export class Platter {
     };
   }
 
-  /** As `beginSync`, for names. */
+  /** Like `beginSync`, for the directory entries. */
   beginFolderSync(): () => void {
     const count = this.#folderChanges.length;
     return () => {
@@ -107,7 +112,7 @@ export class Platter {
     };
   }
 
-  /** Durable content of one file, undefined if the file is not in the durable folder. */
+  /** Returns the durable content of a file, or undefined if its directory entry is not durable. */
   durable(name: string): ByteFile | undefined {
     return this.#durableNames.get(name)?.durable;
   }
@@ -116,7 +121,7 @@ export class Platter {
     return this.#durableNames.keys();
   }
 
-  /** What would be found if the power failed now and took everything that is not synced. */
+  /** Returns the files that would remain if a power loss now discarded everything unsynced. */
   image(): ReadonlyMap<string, Uint8Array> {
     if (this.#image?.version !== this.#version) {
       const files = new Map<string, Uint8Array>();
@@ -126,7 +131,10 @@ export class Platter {
     return this.#image.files;
   }
 
-  /** @param tornChance that unsynced changes of a file (or of the folder) survive in part instead of not at all. */
+  /**
+   * @param tornChance Probability that the unsynced changes of a file or the directory partly
+   * survive instead of all being lost.
+   */
   losePower(random: Random, tornChance: number): CrashReport {
     const report = { kept: 0, torn: 0, lost: 0 };
     for (const file of new Set([...this.#names.values(), ...this.#durableNames.values()])) {
@@ -142,7 +150,7 @@ export class Platter {
     return report;
   }
 
-  /** A fault: from now on these files are what is on the disk, and nothing else ever was. */
+  /** Replaces the entire disk with these files, as a fault. */
   restore(image: ReadonlyMap<string, Uint8Array>): void {
     const files = [...image].map(([name, bytes]): [string, SimFile] => {
       const [cached, durable] = [new ByteFile(), new ByteFile()];
@@ -156,7 +164,7 @@ export class Platter {
     this.#version += 1;
   }
 
-  /** A fault: the bit changes in the cache and on the disk alike. */
+  /** Flips a bit in both the page cache and the durable content, as a fault. */
   flipBit(name: string, offset: number, bit: number): void {
     const file = this.#file(name);
     for (const content of [file.cached, file.durable]) content.flip(offset, bit);
@@ -188,7 +196,10 @@ export class Platter {
     }
   }
 
-  /** Either a prefix of the changes survives (a journal), or any of them that need no lost one. */
+  /**
+   * Decides which directory changes survive: either a prefix, as with a journal, or any that do not
+   * depend on a lost one.
+   */
   #settleFolder(
     random: Random | undefined,
     report: { kept: number; torn: number; lost: number },
@@ -232,7 +243,10 @@ function applyChange(content: ByteFile, change: FileChange): void {
   else content.truncate(change.length);
 }
 
-/** Leaves a prefix, or some of the sectors, or garbage in some of the sectors: never a byte outside the write. */
+/**
+ * Applies a torn write: a prefix, some sectors, or garbage in some sectors. Bytes outside the write
+ * are never touched.
+ */
 function tear(content: ByteFile, offset: number, bytes: Uint8Array, random: Random): void {
   const manner = random.float();
   if (manner < 0.4) {

@@ -1,7 +1,7 @@
 /**
- * The Disk port in virtual time. Operations complete after seeded delays; a write is in the page cache when it
- * completes and durable only by a later sync. One SimDisk is one incarnation's view of a platter: after `crash` its
- * callbacks never fire, and `reopen` gives the next incarnation what survived.
+ * The simulated Disk port. Operations complete after random delays. A completed write is in the
+ * page cache and becomes durable only with a later sync. Each process gets its own SimDisk: after
+ * `crash` its callbacks never fire, and `reopen` gives the next process the surviving data.
  */
 import type { Clock } from '../../src/ports/clock.ts';
 import { storeInSteps, type Disk, type DiskDone, type DiskRoom } from '../../src/ports/disk.ts';
@@ -9,28 +9,30 @@ import type { Random } from '../../src/ports/random.ts';
 import { naturalLog } from '../kernel/logarithm.ts';
 import { Platter, type CrashReport, type FileChange } from './disk-image.ts';
 
-/** No healthy operation takes longer than this many times the mean. */
+/** A healthy operation takes at most this many times the mean. */
 const DELAY_MEANS_MAX = 10;
-/** A write only fills the page cache: this share of the time of a sync. */
+/** A write only fills the page cache, so it takes this fraction of the time of a sync. */
 const WRITE_SHARE = 0.1;
 
 export interface DiskOperation {
   readonly type: 'write' | 'truncate' | 'sync' | 'rename' | 'remove' | 'syncFolder';
-  /** '' for syncFolder. */
+  /** The file name, or '' for syncFolder. */
   readonly name: string;
-  /** Bytes to be written, else 0. */
+  /** Number of bytes to write; 0 for other operations. */
   readonly bytes: number;
-  /** So many more than the file has: what is written over what is there needs no room. */
+  /** Number of bytes by which the file grows. Overwriting existing bytes needs no disk space. */
   readonly grows: number;
 }
 
-/** As a disk says whose size nobody has set: a small one, so that what is set aside on it is small. */
+/** The size reported by default. It is small so that the node's disk reserve is small too. */
 const AMPLE: DiskRoom = { free: 1024 * 1024, total: 1024 * 1024 };
 
 /**
- * `error`: the operation fails; a write may have got through a part of it, and a failed sync forgets what it should have
- * written, as Linux does, though the page cache still shows it. `stall`: it never
- * completes. `delay`: it takes this much longer.
+ * A fault in one disk operation:
+ * - `error`: the operation fails. A failed write may be partly applied. A failed sync discards its
+ *   changes, as Linux does, although the page cache still shows them.
+ * - `stall`: the operation never completes.
+ * - `delay`: the operation takes `delayMs` longer.
  */
 export type DiskFault =
   | { readonly type: 'error'; readonly error: Error }
@@ -42,26 +44,36 @@ export interface SimDiskInit {
   readonly random: Random;
   /** Mean time of a sync, in ms. @default 0.2 */
   readonly meanMs?: number;
-  /** Asked before each operation (disk full, fsync error, stall). */
+  /** Called before each operation to inject a fault (disk full, fsync error, stall). */
   readonly fault?: (operation: DiskOperation) => DiskFault | undefined;
-  /** @default always plenty */
+  /**
+   * Returns the disk space to report.
+   * @default plenty
+   */
   readonly room?: () => DiskRoom | undefined;
 }
 
 export interface CrashOptions {
-  /** `power`: the page cache is gone. `process`: it stays, but is still not durable. @default 'power' */
+  /**
+   * With `power` the page cache is lost. With `process` it survives but is still not durable.
+   * @default 'power'
+   */
   readonly kind?: 'power' | 'process';
-  /** That unsynced changes of a file survive in part (prefix, sectors, garbage) instead of not at all. @default 0.5 */
+  /**
+   * Probability that a file's unsynced changes partly survive (prefix, sectors, garbage) instead of
+   * all being lost.
+   * @default 0.5
+   */
   readonly tornChance?: number;
 }
 
 interface Pending {
   readonly operation: DiskOperation;
-  /** Of a write or truncate. */
+  /** The change made by a write or truncate. */
   readonly change?: FileChange;
-  /** Called at the start. */
+  /** Called when the operation starts. */
   readonly begin?: () => void;
-  /** Called at the end: the operation has happened. */
+  /** Called when the operation completes, to apply its effect. */
   readonly apply: () => void;
   readonly failed?: () => void;
 }
@@ -163,7 +175,9 @@ export class SimDisk implements Disk {
     });
   }
 
-  /** Ends this incarnation: no callback fires any more. What was under way may or may not have happened. */
+  /**
+   * Crashes the process: no more callbacks fire. Operations in progress may or may not take effect.
+   */
   crash(options: CrashOptions = {}): CrashReport {
     const { random } = this.#init;
     this.#alive = false;
@@ -177,18 +191,21 @@ export class SimDisk implements Disk {
     return this.#platter.losePower(random, options.tornChance ?? 0.5);
   }
 
-  /** The same platter for the next incarnation, after `crash`. */
+  /** Opens the same disk for the next process, after `crash`. */
   reopen(init: SimDiskInit): SimDisk {
     if (this.#alive) throw new Error('a disk is reopened before it crashed');
     return new SimDisk(init, this.#platter);
   }
 
-  /** What is durable at this instant. The same map until `syncedVersion` rises; not to be changed. */
+  /**
+   * Returns the currently durable files. The map is cached until `syncedVersion` increases and must
+   * not be modified.
+   */
   syncedImage(): ReadonlyMap<string, Uint8Array> {
     return this.#platter.image();
   }
 
-  /** The same without copying, for readers that follow a growing file. */
+  /** The underlying disk contents, for readers that follow a growing file without copying it. */
   get platter(): Platter {
     return this.#platter;
   }
@@ -197,7 +214,7 @@ export class SimDisk implements Disk {
     return this.#platter.version;
   }
 
-  /** Operations under way. */
+  /** Number of operations in progress. */
   get pending(): number {
     return this.#pending.size;
   }
@@ -207,7 +224,7 @@ export class SimDisk implements Disk {
   }
 
   #change(operation: DiskOperation, change: FileChange, done: DiskDone): void {
-    // A write that fails may have got through a part of it.
+    // A failed write may be partly applied.
     const failed = (): void =>
       void attempt(() =>
         this.#platter.change(operation.name, partOf(change, 'process', this.#init.random)),
@@ -251,7 +268,7 @@ export class SimDisk implements Disk {
   }
 }
 
-/** A view of a synced image that `recoverLog` can read. */
+/** Wraps a synced image so that `recoverLog` can read it. */
 export function imageReader(image: ReadonlyMap<string, Uint8Array>): Pick<Disk, 'list' | 'read'> {
   return {
     list: () => [...image.keys()].sort(),
@@ -263,7 +280,7 @@ export function imageReader(image: ReadonlyMap<string, Uint8Array>): Pick<Disk, 
   };
 }
 
-/** A killed process may have got through a part of its write; a power cut tears it later anyway. */
+/** Shortens a write that a kill interrupted. After a power loss the write is torn later anyway. */
 function partOf(change: FileChange, kind: CrashOptions['kind'], random: Random): FileChange {
   if (change.type !== 'write' || kind !== 'process' || random.float() < 0.5) return change;
   return {

@@ -1,6 +1,6 @@
 /**
- * The Executor port of one process. The modules live in processes of their own: they go on while the node is paused,
- * and the supervisor kills them when the node dies or misses the fence deadline that it last wrote.
+ * The simulated Executor port. Modules run in their own processes, so they continue while the node
+ * is paused. The supervisor kills them when the node dies or misses its last fence deadline.
  */
 import { isExclusive } from '../../src/core/cell/spec/policy.ts';
 import { modulePolicy } from '../../src/core/cell/spec/policy.ts';
@@ -23,19 +23,21 @@ import type { Kernel, Process } from '../kernel/kernel.ts';
 import type { ExecutionEnd, ExecutionRecord, Ledger } from '../ledger.ts';
 import type { Prng } from '../kernel/prng.ts';
 
-/** From SIGTERM to the end of a well-behaved module. */
+/** Mean time from SIGTERM until a well-behaved module exits. */
 const STOP_MEAN_MS = 20;
-/** From SIGTERM to SIGKILL, unless the module says `grace`. */
+/** Time from SIGTERM to SIGKILL, unless the module sets `grace`. */
 const GRACE_MS = 2000;
-/** What a command takes that finds out that something is missing. */
+/** Mean time for a command to fail because of a missing prerequisite. */
 const FAIL_MEAN_MS = 20;
-/** Between two lines that a module prints. */
+/** Interval between two lines of a module's output. */
 const PRINT_MS = 100;
-/** Kept of it when it is stopped. */
+/** Amount of output kept when a module is stopped. */
 const TAIL_BYTES = 1024;
 /** A shorter log is not stored. Modules that run for about two seconds print this much. */
 const LOG_BYTES_MIN = 256;
-/** From the death of the node to the last of its modules (PROTOCOL §4 allows 1 s). */
+/**
+ * Longest time from a node's death until its last module dies. docs/internals/leases.md allows 1 s.
+ */
 const ORPHAN_MS = 100;
 
 interface Running {
@@ -43,15 +45,18 @@ interface Running {
   readonly record: ExecutionRecord;
   readonly done: (outcome: Outcome) => void;
   timer: Timer | undefined;
-  /** Virtual ms; what is under way from before the simulation began earlier than here. */
+  /**
+   * Virtual start time. It is earlier than the ledger's for a module that was running before the
+   * simulation began.
+   */
   beganAt: number;
-  /** When it ends by itself. */
+  /** Virtual time at which the execution finishes by itself. */
   dueAt: number;
-  /** To its next checkpoint. */
+  /** Timer for the next checkpoint. */
   keeping: Timer | undefined;
-  /** The supervisor's, on the module's own timeout. */
+  /** The supervisor's timer for the module's timeout. */
   timeout: Timer | undefined;
-  /** Why it was told to stop, '' while it was not. */
+  /** The error code for which the execution is being stopped, or ''. */
   stopping: string;
 }
 
@@ -68,7 +73,12 @@ export class SimExecutor implements Executor {
   readonly #running = new Map<Fence, Running>();
   #deadline: Timer | undefined;
 
-  /** @param modules what the machine runs beside the node: not paused with it, but asleep when the machine sleeps. @param added tells the node what lies on the shelf now. @param fails whether modules that begin now fail at once, whatever they are. */
+  /**
+   * @param modules The process for everything that runs beside the node. It is suspended with the
+   * machine but not paused with the node.
+   * @param added Notifies the node of a new blob on its disk.
+   * @param fails Whether every module that starts now fails immediately.
+   */
   constructor(
     kernel: Kernel,
     process: Process,
@@ -131,7 +141,7 @@ export class SimExecutor implements Executor {
     const taken = takenBy(execution);
     const lacking = taken.find(({ cid }) => !isAtHand(this.#shelf, cid));
     if (lacking !== undefined) {
-      // Unless a fault took it since it was fetched.
+      // A missing input is a violation unless a fault removed it after it was fetched.
       if (!this.#shelf.whole.has(lacking.cid) && !this.#shelf.harmed.has(lacking.cid))
         this.#ledger.onLacking?.(record, lacking);
       running.timer = this.#modules.setTimer(0, () => {
@@ -150,7 +160,8 @@ export class SimExecutor implements Executor {
     }
     for (const { cid, what } of taken) {
       if (!isWrong(this.#shelf, cid)) continue;
-      // What rots without a trace is believed on its own machine.
+      // Bit rot that leaves no trace cannot be detected locally, so it is counted instead of
+      // reported.
       if (this.#shelf.whole.get(cid)?.rotten === true) this.#ledger.believed += 1;
       else this.#ledger.onLacking?.(record, { cid, what: `the true bytes of ${what}` });
     }
@@ -178,7 +189,7 @@ export class SimExecutor implements Executor {
       this.#keep(running, doneMs, spec.checkpoint.everyMs, kept);
   }
 
-  /** How far an earlier execution had come, ms. */
+  /** Returns the progress in ms that an earlier execution saved in its checkpoint. */
   #reached({ execution, record }: Running): number {
     const reached = reachedIn(this.#shelf, execution.checkpoint);
     if (reached === undefined) return 0;
@@ -196,7 +207,7 @@ export class SimExecutor implements Executor {
     const { execution, record } = running;
     running.keeping = this.#modules.setTimer(everyMs, () => {
       const doneMs = beforeMs + this.#kernel.now - record.startedAt;
-      // The node makes blobs of what the supervisor has copied.
+      // The node turns the files that the supervisor copied into blobs.
       this.#kernel.after(0, this.#process, () => {
         const files = leaveCheckpoint(
           this.#shelf,
@@ -248,7 +259,10 @@ export class SimExecutor implements Executor {
     return [...this.#running.keys()];
   }
 
-  /** For those who watch: what is executed, and how much of it is done, from 0 to 1; -1 where it never ends by itself. */
+  /**
+   * Yields the running executions with their progress from 0 to 1, or -1 for one that never
+   * finishes.
+   */
   *underWay(): Generator<{ readonly record: ExecutionRecord; readonly progress: number }> {
     for (const { record, beganAt, dueAt } of this.#running.values()) {
       const share = (this.#kernel.now - beganAt) / (dueAt - beganAt);
@@ -277,7 +291,7 @@ export class SimExecutor implements Executor {
     );
   }
 
-  /** A line for each PRINT_MS that it has run. */
+  /** Returns the execution's output so far: one line per `PRINT_MS`. */
   #printed({ execution: { fence }, record }: Running): string {
     const lines = Math.floor((this.#kernel.now - record.startedAt) / PRINT_MS);
     return Array.from({ length: lines }, (_, i) => `${fence} line ${i}\n`).join('');
@@ -297,7 +311,10 @@ export class SimExecutor implements Executor {
     this.#kernel.after(0, this.#process, done);
   }
 
-  /** The node died. `power`: its modules with it at once; otherwise the supervisor sees the pipe close. */
+  /**
+   * Kills the modules after the node has died: at once on a power loss, otherwise when the
+   * supervisor sees its pipe close.
+   */
   nodeDied(how: 'process' | 'power'): void {
     this.#deadline?.cancel();
     for (const running of this.#running.values()) {
@@ -308,7 +325,10 @@ export class SimExecutor implements Executor {
     }
   }
 
-  /** Functions that the node's own process has registered go on without it. */
+  /**
+   * The executions that depend on the supervisor. Registered functions run in the node's own
+   * process instead.
+   */
   get #inSupervisor(): Running[] {
     return [...this.#running.values()].filter(
       ({ execution }) => execution.spec.action.type !== 'registered',
@@ -319,7 +339,10 @@ export class SimExecutor implements Executor {
     return this.#inSupervisor.length > 0;
   }
 
-  /** It was killed alone: the node ends what it leaves, and says so. */
+  /**
+   * Simulates the supervisor being killed. The node kills the orphaned modules and reports them as
+   * failed.
+   */
   supervisorDied(): void {
     for (const running of this.#inSupervisor)
       if (this.#end(running, 'killed', false))
@@ -331,7 +354,7 @@ export class SimExecutor implements Executor {
         });
   }
 
-  /** The next start of the node: its supervisor kills what an earlier one left before the node takes any work. */
+  /** Kills leftover modules, as the next supervisor does before a restarted node accepts work. */
   killOrphans(): void {
     for (const running of this.#running.values()) this.#end(running, 'killed', false);
   }
@@ -352,7 +375,7 @@ export class SimExecutor implements Executor {
     const sum = sumOf(running.execution);
     const values = { sum, ...listOutput(spec.env, sum) };
     const files = ok ? leaveFiles(this.#shelf, spec, sum, this.#process.wall(), this.#added) : {};
-    // What a node cannot keep is handed back, and done by another one.
+    // If the node cannot store the outputs, the module is requeued for another node.
     if (files === undefined)
       return this.#tell(running, {
         ok: false,
@@ -422,7 +445,7 @@ export class SimExecutor implements Executor {
       startedAt: Math.round(this.#process.wall() - durationMs),
       durationMs,
     };
-    // Never from inside a call to the port.
+    // The callback must never fire from within a call to the port.
     this.#kernel.after(0, this.#process, () => running.done(outcome));
   }
 }

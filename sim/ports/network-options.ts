@@ -1,45 +1,55 @@
-/** How the simulated network behaves. Real links are TCP; the `nasty` part goes beyond what TCP would do. */
+/**
+ * Settings of the simulated network. Real links are TCP; `nastyChannels` adds faults that TCP would
+ * hide.
+ */
 import type { Channel } from '../../src/ports/transport.ts';
 
 export interface NetworkOptions {
-  /** One way, the fixed part. */
+  /** Fixed part of the one-way delay. */
   readonly delayMinMs: number;
-  /** One way, the mean of the exponential part added to it. */
+  /** Mean of the exponentially distributed part of the one-way delay. */
   readonly delayJitterMs: number;
-  /** Bytes a connection carries per ms in one direction and channel. */
+  /** Bandwidth of one channel of a connection in one direction. */
   readonly bytesPerMs: number;
-  /** Probability per frame that its connection breaks: all that is in flight on it is lost. */
+  /** Probability per frame that its connection is reset, losing everything in flight. */
   readonly resetRate: number;
-  /** Probability per frame that the link stalls: this and all later frames of the channel come late together. */
+  /** Probability per frame that its channel stalls, delaying this frame and all later ones. */
   readonly stallRate: number;
   readonly stallMeanMs: number;
-  /** Probability per frame that the whole path to the other host clogs, for all channels, at most 5 s. */
+  /**
+   * Probability per frame that the whole path to the other host clogs, on all channels, for at most
+   * 5 s.
+   */
   readonly clogRate: number;
   readonly clogMeanMs: number;
-  /** Frames on their way at once from one host to another. Infinity = any number. */
+  /** Maximum number of frames in flight from one host to another. May be Infinity. */
   readonly pathCapacity: number;
   /**
-   * What happens to a frame that finds its path full. `wait`: it stands in the queue of the sender. `drop`: it is sent
-   * again after a while, as TCP does, and whatever comes after it on its channel waits; on a nasty channel it is lost.
+   * How a full path is handled. With `wait` the frame queues at the sender. With `drop` it is
+   * retransmitted after a delay, as in TCP, and later frames on its channel wait; on a channel in
+   * `nastyChannels` it is lost.
    */
   readonly overflow: 'wait' | 'drop';
-  /** Channels on which single frames are lost, doubled and overtaken, though the connection lives. */
+  /**
+   * Channels on which single frames are lost, duplicated or reordered while the connection stays
+   * open.
+   */
   readonly nastyChannels: readonly Channel[];
   readonly lossRate: number;
   readonly duplicateRate: number;
   readonly reorderRate: number;
-  /** Mean extra delay of a frame that is overtaken, and of a duplicate. */
+  /** Mean extra delay of a reordered or duplicated frame. */
   readonly reorderMeanMs: number;
   /** Probability per hop that a beacon is lost. */
   readonly gossipLossRate: number;
-  /** A cut is noticed (keepalive of the connection) after this long. */
+  /** Range of the time until a connection's keepalive detects a partition. */
   readonly cutNoticedMinMs: number;
   readonly cutNoticedMaxMs: number;
-  /** A dial that gets no answer gives up after this long. */
+  /** An unanswered dial times out after this long. */
   readonly dialTimeoutMs: number;
   readonly dialBackoffMinMs: number;
   readonly dialBackoffMaxMs: number;
-  /** Nodes of one segment find each other without being told. */
+  /** Whether nodes on the same segment discover each other through mDNS. */
   readonly mdns: boolean;
   readonly mdnsIntervalMs: number;
 }
@@ -71,12 +81,15 @@ export const WIRED: NetworkOptions = {
   mdnsIntervalMs: 1000,
 };
 
-/** Bytes one channel of one connection may hold; further messages are refused, as the real transport does. */
+/**
+ * Queue limit of one channel of a connection. Further messages are rejected, as in the real
+ * transport.
+ */
 export const CHANNEL_QUEUE_BYTES_MAX = 8 * 1024 * 1024;
-/** First pause before a dropped frame is sent again; doubled each time, as TCP does. */
+/** Initial delay before a dropped frame is retransmitted. It doubles each time, as in TCP. */
 export const RETRANSMIT_MIN_MS = 200;
 export const RETRANSMIT_MAX_MS = 3200;
-/** Peers that each node passes a beacon on to. */
+/** Number of peers to which each node forwards a beacon. */
 export const GOSSIP_FANOUT = 6;
-/** Hops after which a beacon is dropped. */
+/** Number of hops after which a beacon is dropped. */
 export const GOSSIP_HOPS_MAX = 6;

@@ -1,40 +1,46 @@
 /**
- * What all connections from one host to another share, in that direction: how many frames are on their way at once, and
- * until when the path is clogged. A router's queue knows nothing of connections or channels.
+ * The state shared by all connections from one host to another: the number of frames in flight and
+ * any clog. It models a router's queue, which does not distinguish connections or channels.
  */
 
-/** A clog never lasts longer. */
+/** Maximum duration of a clog. */
 const CLOG_MAX_MS = 5000;
 
 export class NetworkPath {
-  /** Virtual ms before which nothing arrives. */
+  /** Virtual time before which no new frame arrives. */
   cloggedUntil = 0;
   #inFlight = 0;
   #waiting: (() => void)[] | undefined;
 
-  /** @returns false when the path is full: nothing was taken. */
+  /**
+   * Reserves capacity for a frame.
+   * @returns false if the path is full.
+   */
   enter(capacity: number): boolean {
     if (this.#inFlight >= capacity) return false;
     this.#inFlight += 1;
     return true;
   }
 
-  /** Calls `again` once, when there may be room. In the order of asking. */
+  /** Calls `again` once when capacity may be available. Waiters are called in order. */
   wait(again: () => void): void {
     (this.#waiting ??= []).push(again);
   }
 
-  /** A frame that had entered has arrived, whatever became of it. */
+  /** Releases the capacity of a frame that has reached the end of the path. */
   leave(): void {
     this.#inFlight -= 1;
     const taken = this.#inFlight;
     if (this.#waiting === undefined) return;
-    // Whoever waits may have nothing to send any more: then it is the next one's turn.
+    // A waiter may have nothing left to send, in which case the next waiter gets the capacity.
     for (let left = this.#waiting.length; left > 0 && this.#inFlight === taken; left -= 1)
       this.#waiting.shift()?.();
   }
 
-  /** What is on its way already is not held up: it is behind the narrow place. */
+  /**
+   * Clogs the path. Frames already in flight are not delayed, since they have passed the
+   * bottleneck.
+   */
   clog(now: number, durationMs: number): void {
     this.cloggedUntil = Math.max(this.cloggedUntil, now + Math.min(durationMs, CLOG_MAX_MS));
   }

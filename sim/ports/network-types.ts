@@ -11,12 +11,12 @@ export interface Host {
   readonly index: number;
   readonly address: string;
   readonly addresses: string[];
-  /** Hosts of one segment hear each other's mDNS. */
+  /** The network segment. Hosts on the same segment receive each other's mDNS. */
   readonly segment: number;
   powered: boolean;
-  /** The machine sleeps: nothing gets through to it or from it. */
+  /** Whether the machine is suspended, which blocks all its traffic. */
   asleep: boolean;
-  /** The process that listens there, if any. */
+  /** The transport of the process running on this host, if any. */
   transport: Endpoint | undefined;
   messagesSent: number;
   bytesSent: number;
@@ -26,7 +26,10 @@ export type DialOutcome =
   | { readonly outcome: 'connected'; readonly bootId: string }
   | { readonly outcome: 'refused' | 'unreachable' };
 
-/** What the network did to the messages; a run asserts that the faults it enabled are not 0 here. */
+/**
+ * Counts of network events. A simulation asserts that each enabled network fault has a non-zero
+ * count.
+ */
 export interface NetworkFigures {
   frames: number;
   messages: number;
@@ -38,13 +41,13 @@ export interface NetworkFigures {
   resets: number;
   stalls: number;
   clogs: number;
-  /** Times that a frame found its path full. */
+  /** Number of times that a frame found its path full. */
   overflows: number;
-  /** Frames that waited at a cut. */
+  /** Number of frames that were stalled by a partition. */
   stalledByCut: number;
 }
 
-/** Called for each message that a node hands to the network. */
+/** Called for each message that a node sends. */
 export type SendHook = (from: NodeId, to: NodeId, channel: Channel, bytes: Uint8Array) => void;
 
 /** The network as connections and transports see it. `Network` implements it. */

@@ -1,6 +1,6 @@
 /**
- * The simulated network: hosts, the paths between them, and who can reach whom. Cuts are per direction; a host without
- * power answers nothing, a host whose process died refuses.
+ * The simulated network: hosts, the paths between them, and partitions, which are per direction. A
+ * dial to a host without power times out; a dial to a host whose process died is refused.
  */
 import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import type { NodeId } from '../../src/core/lib/ids.ts';
@@ -20,7 +20,7 @@ import type {
 import type { Prng } from '../kernel/prng.ts';
 import { SimTransport } from './transport.ts';
 
-/** Shifts the index of the sending host in the key of a blocked path. */
+/** Multiplier for the sending host's index in a path key. */
 const HOSTS_MAX = 65_536;
 
 export class Network implements Medium {
@@ -41,15 +41,21 @@ export class Network implements Medium {
     stalledByCut: 0,
   };
   readonly hosts: Host[] = [];
-  /** May be replaced while the simulation runs: calm after the faults, for example. */
+  /**
+   * The current settings. They may be replaced during a simulation, for example when the fault
+   * phase ends.
+   */
   options: NetworkOptions;
   onSend: SendHook | undefined;
-  /** Virtual ms at which the last frame arrives of all that are under way: calm comes after it. */
+  /**
+   * Virtual time at which the last frame now in flight arrives. The network is calm only after
+   * that.
+   */
   latestArrival = 0;
   readonly #byId = new Map<NodeId, Host>();
   readonly #blocked = new Set<number>();
   readonly #paths = new Map<number, NetworkPath>();
-  /** All connections that at least one side believes in, by unordered pair of hosts. */
+  /** All connections that are open on at least one side, by unordered pair of hosts. */
   readonly #ends = new Map<number, ConnectionEnd[]>();
 
   constructor(kernel: Kernel, options: NetworkOptions, random: Prng) {
@@ -83,20 +89,20 @@ export class Network implements Medium {
     return host;
   }
 
-  /** A new process on this host, of a version with this level. It listens once it called `start`. */
+  /** Creates the transport for a new process on this host. It listens once `start` is called. */
   boot(id: NodeId, process: Process, bootId: string, level = LEVEL, wireVersion = 1): SimTransport {
     const host = this.host(id);
     if (host.transport !== undefined) throw new Error(`${id} is already up`);
     host.powered = true;
     const transport = new SimTransport(this, host, process, bootId, level, wireVersion);
     host.transport = transport;
-    // Peers that still believe in a connection to the process before this one are told by a reset.
+    // Reset the connections that peers still hold to the previous process.
     for (const peer of this.hosts)
       for (const end of this.#endsOf(host, peer)) if (!end.open) end.tellOther();
     return transport;
   }
 
-  /** The process ended. `power`: the machine went with it, so nobody sends a FIN and nobody refuses a dial. */
+  /** Handles the end of a host's process. After a power loss, no FIN is sent and dials time out. */
   down(id: NodeId, how: 'process' | 'power'): void {
     const host = this.host(id);
     const { transport } = host;
@@ -107,7 +113,7 @@ export class Network implements Medium {
       for (const peer of this.hosts) if (peer !== host) this.#noticeLater(host, peer);
   }
 
-  /** The machine sleeps: it acknowledges nothing and answers nobody, so its peers find out after a while. */
+  /** Suspends a host. It stops responding, and its peers notice after a delay. */
   sleep(id: NodeId): void {
     const host = this.host(id);
     host.asleep = true;
@@ -123,7 +129,7 @@ export class Network implements Medium {
     }
   }
 
-  /** Nothing that `from` sends reaches `to` until `heal`. */
+  /** Blocks all traffic from `from` to `to` until `heal` is called. */
   cut(from: NodeId, to: NodeId): void {
     const [a, b] = [this.host(from), this.host(to)];
     if (a === b || this.#blocked.has(pathKey(a, b))) return;
@@ -139,7 +145,7 @@ export class Network implements Medium {
   #pathIsFree(a: Host, b: Host): void {
     for (const end of this.#endsOf(a, b)) {
       if (end.owner.host === a && end.open) end.retransmit();
-      // The side that gave up meanwhile answers the other's next segment with a reset.
+      // A side that has closed in the meantime answers the next segment with a reset.
       if (!end.open) end.tellOther();
     }
   }
@@ -154,7 +160,7 @@ export class Network implements Medium {
     );
   }
 
-  /** Somebody cut this direction; one of them may be asleep besides. */
+  /** Whether this direction is blocked by a partition, regardless of suspended hosts. */
   isCut(from: Host, to: Host): boolean {
     return this.#blocked.has(pathKey(from, to));
   }
@@ -178,7 +184,7 @@ export class Network implements Medium {
     return this.options.delayMinMs + this.random.exponential(this.options.delayJitterMs);
   }
 
-  /** One attempt to reach the process behind `peer`; makes a connection if there is none that both sides believe in. */
+  /** Dials `peer` once, and opens a connection unless one is already open on both sides. */
   dial(
     from: Endpoint,
     peer: NodeId,
@@ -213,7 +219,7 @@ export class Network implements Medium {
     });
   }
 
-  /** Forgets an end that its owner closed. */
+  /** Forgets a connection once both of its ends are closed. */
   dropped(end: ConnectionEnd): void {
     if (end.open || end.other.open) return;
     const key = pairKey(end.owner.host, end.other.owner.host);
@@ -222,7 +228,10 @@ export class Network implements Medium {
     else this.#ends.delete(key);
   }
 
-  /** The system of a machine takes connections for a process that is paused, too. */
+  /**
+   * Probes whether the peer's port is open. The operating system accepts connections even for a
+   * paused process.
+   */
   asksWhoListens(from: Endpoint, peer: NodeId, done: (listens: boolean) => void): void {
     const to = this.#byId.get(peer);
     this.kernel.after(this.drawDelay() + this.drawDelay(), undefined, () =>
@@ -255,7 +264,10 @@ export class Network implements Medium {
     b.adopt(endB);
   }
 
-  /** Both sides of every connection between the two find out after a while, unless the path is healed before. */
+  /**
+   * Closes both sides of every connection between the two hosts after a delay, unless the path
+   * heals first.
+   */
   #noticeLater(a: Host, b: Host): void {
     const { cutNoticedMinMs, cutNoticedMaxMs } = this.options;
     for (const end of this.#endsOf(a, b)) {

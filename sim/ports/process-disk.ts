@@ -1,13 +1,16 @@
 /**
- * One process's view of its disk. The disk works on in the kernel of the operating system while the process is paused;
- * the process hears of it when it runs again, and never after its death.
+ * One process's view of its disk. Disk operations continue while the process is paused. Their
+ * callbacks fire when it resumes, and never after it has died.
  */
 import { storeInSteps, type Disk, type DiskDone, type DiskRoom } from '../../src/ports/disk.ts';
 import { DROPPED_FILE, LEAVING_FILE, PREVIOUS_FILE } from '../../src/runtime/storage/names.ts';
 import type { SimDisk } from './disk.ts';
 import type { Process } from '../kernel/kernel.ts';
 
-/** What a process begins to do with its log: remove it, keep it as the previous one, or remove the previous one. */
+/**
+ * An operation that a process starts on its log: deleting it, keeping it as the previous log, or
+ * deleting the previous log.
+ */
 export type LogStep = 'dropping' | 'settingAside' | 'releasing';
 
 export class ProcessDisk implements Disk {

@@ -25,11 +25,11 @@ export class SimTransport implements Transport, Endpoint {
   readonly host: Host;
   readonly process: Process;
   readonly level: number;
-  /** Only those that speak the same can talk. */
+  /** The wire protocol version. Only peers with the same version can connect. */
   readonly wireVersion: number;
   readonly #network: Medium;
   readonly #ends = new Map<NodeId, ConnectionEnd>();
-  /** The same in the same order: whoever passes a beacon on picks by place. */
+  /** The values of `#ends` in the same order, so that gossip can pick peers by index. */
   readonly #endList: ConnectionEnd[] = [];
   readonly #known = new Map<NodeId, KnownPeer>();
   #events: TransportEvents | undefined;
@@ -136,7 +136,9 @@ export class SimTransport implements Transport, Endpoint {
     this.#network.asksWhoListens(this, peer, (listens) => this.process.run(() => done(listens)));
   }
 
-  /** Beacons travel over the connections there are, each hop with its own delay and loss. */
+  /**
+   * Gossips a beacon over the existing connections. Each hop has its own delay and chance of loss.
+   */
   publish(bytes: Uint8Array): void {
     const { kernel, options, random, figures } = this.#network;
     figures.beacons += 1;
@@ -154,7 +156,7 @@ export class SimTransport implements Transport, Endpoint {
             !this.#network.canReach(sender.host, target.host)
           )
             continue;
-          // As in a mesh: who has it already gets it once more.
+          // As in a real mesh, duplicates are sent, and so count as traffic.
           sender.host.messagesSent += 1;
           sender.host.bytesSent += bytes.length;
           if (arrival.has(target)) continue;
@@ -172,8 +174,9 @@ export class SimTransport implements Transport, Endpoint {
   }
 
   /**
-   * Whom a beacon is passed on to. Drawn anew each time, as a mesh is that its nodes keep mending: with a fixed choice,
-   * whoever connected last everywhere would never hear a beacon and found a cell of its own.
+   * Picks the peers to forward a beacon to. They are drawn anew each time, like a self-repairing
+   * mesh. With a fixed choice, the node that connected last would never receive a beacon and would
+   * bootstrap its own cell.
    */
   gossipEnds(): readonly ConnectionEnd[] {
     const ends = this.#endList;
@@ -185,7 +188,7 @@ export class SimTransport implements Transport, Endpoint {
     );
   }
 
-  // ── For the network ──────────────────────────────────────────────────────────────────────────────────────────
+  // ── Called by the network ──
 
   endTo(peer: NodeId): ConnectionEnd | undefined {
     return this.#ends.get(peer);
@@ -214,7 +217,10 @@ export class SimTransport implements Transport, Endpoint {
     this.process.run(() => this.#events?.foreign(peer.self, why));
   }
 
-  /** A connection was made. An older one to the same process is dropped silently, as libp2p does after a double dial. */
+  /**
+   * Registers a new connection. An older one to the same process is dropped silently, as libp2p
+   * does after a simultaneous dial.
+   */
   adopt(end: ConnectionEnd): void {
     const old = this.#ends.get(end.peer);
     if (old !== undefined) this.#drop(old);
@@ -241,7 +247,7 @@ export class SimTransport implements Transport, Endpoint {
       this.#dialSoon(end.peer, this.#network.options.dialBackoffMinMs);
   }
 
-  /** The sockets close without a word to this process. */
+  /** Closes all connections without notifying this process. */
   vanish(): void {
     for (const end of this.#ends.values()) {
       end.open = false;
@@ -283,7 +289,7 @@ export class SimTransport implements Transport, Endpoint {
     });
   }
 
-  /** mDNS: everybody on the segment who can be heard now. */
+  /** Simulates mDNS: discovers all reachable nodes on the same segment. */
   #announce(): void {
     if (!this.listening) return;
     const { hosts, options, random } = this.#network;

@@ -1,4 +1,7 @@
-/** The command line of the simulator. Anything that does not fit is an error that quotes it and says what would. */
+/**
+ * Parses the simulator's command line. Each error quotes the invalid argument and describes the
+ * expected form.
+ */
 import { suggest } from '../../src/pipeline/text/suggest.ts';
 import { parseDuration } from '../../src/pipeline/text/units.ts';
 import { mutants } from '../mutants/list.ts';
@@ -47,18 +50,18 @@ exit codes: 0 nothing found (--pipeline: the run succeeded), 1 the run failed, 2
             10 a node crashed by itself, 11 no progress (liveness), 12 something wrong (correctness)`;
 
 export type TraceDetail = 'off' | 'on' | 'all';
-/** `table`: as docs/internals/scenarios.md has it. */
+/** `table` prints the Markdown table for docs/internals/scenarios.md. */
 type ListForm = 'no' | 'yes' | 'table';
 
 export interface PipelineArguments {
   readonly file: string;
   readonly params: Readonly<Record<string, string>>;
   readonly durations: Durations;
-  /** Lines of the fault script, each with where it comes from. */
+  /** The lines of the fault script, each with its source for error messages. */
   readonly faults: readonly { readonly source: string; readonly text: string }[];
   readonly scriptFile: string | undefined;
   readonly slots: number;
-  /** Virtual ms; undefined = the default. */
+  /** Time limit in virtual ms, or undefined for the default. */
   readonly limitMs: number | undefined;
 }
 
@@ -72,20 +75,23 @@ export interface MainArguments {
   readonly mutants: readonly string[];
   readonly trace: TraceDetail;
   readonly html: string | undefined;
-  /** Nothing is simulated: the page is written. */
+  /** File to write the interactive simulator to. If set, nothing is simulated. */
   readonly live: string | undefined;
   readonly lines: number;
   readonly keepGoing: boolean;
   readonly verbose: boolean;
   readonly help: boolean;
-  /** Name as given; '' = none. */
+  /** Name of the scenario to run, or ''. */
   readonly scenario: string;
   readonly list: ListForm;
-  /** Undefined: random pipelines under random faults. */
+  /** The user's pipeline, or undefined for random pipelines under random faults. */
   readonly pipeline: PipelineArguments | undefined;
 }
 
-/** `words`: everything up to the next option, so that `--at 20s heal` needs no quotes. */
+/**
+ * The kind of value that an option takes. `words` takes all arguments up to the next option, so
+ * that `--at 20s heal` needs no quotes.
+ */
 type Takes = 'nothing' | 'value' | 'optional' | 'words';
 
 type Mode = 'pipeline' | 'seeds' | 'scenario';
@@ -93,11 +99,11 @@ type Mode = 'pipeline' | 'seeds' | 'scenario';
 interface OptionSpec {
   readonly takes: Takes;
   readonly repeatable?: boolean;
-  /** Makes sense with --pipeline only, or not with it, or not with --scenario, or with neither. */
+  /** The mode in which the option is allowed, or with `not-` the one in which it is rejected. */
   readonly mode?: Mode | 'not-pipeline' | 'not-scenario';
 }
 
-/** A new option is one line here, one in USAGE, one in `parseArguments`. */
+/** All options. A new option needs a line here, in `USAGE` and in `parseArguments`. */
 const OPTIONS: Readonly<Record<string, OptionSpec>> = {
   '--seed': { takes: 'value' },
   '--seeds': { takes: 'value', mode: 'not-pipeline' },
@@ -125,7 +131,7 @@ const OPTIONS: Readonly<Record<string, OptionSpec>> = {
   '--help': { takes: 'nothing' },
 };
 const SHORT: Readonly<Record<string, string>> = { '-p': '--param', '-h': '--help' };
-/** Words of other tools for the same thing. */
+/** Option names from other tools, used for "did you mean" suggestions. */
 const ALIASES: Readonly<Record<string, string>> = {
   '--file': '--pipeline',
   '--replay': '--html',
@@ -143,7 +149,7 @@ const MINUTES_MAX = 10_000;
 const SEEDS_MAX = 1_000_000;
 const SLOTS_MAX = 1000;
 
-/** @throws Error with one sentence for people. */
+/** @throws Error with a message for the user if the arguments are invalid. */
 export function parseArguments(argv: readonly string[]): MainArguments {
   const given = readOptions(argv);
   const one = (name: string): string | undefined => given.get(name)?.[0];

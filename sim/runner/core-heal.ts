@@ -1,6 +1,7 @@
 /**
- * The second half of a run: a healthy majority core, and everybody else broken for ever. Uniform random faults heal by
- * luck; this finds what would wait for ever.
+ * Sets up the liveness phase: a majority, called the core, is healed and all other nodes stay
+ * broken permanently. Random faults eventually heal by chance, so only permanent ones expose a
+ * protocol that waits forever.
  */
 import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import type { CellId } from '../../src/core/lib/ids.ts';
@@ -16,11 +17,15 @@ import type { SimNode } from '../sim-node.ts';
 export type Broken = 'dead' | 'paused' | 'asleep' | 'slow' | 'cut' | 'deaf' | 'mute';
 
 const WAYS: readonly Broken[] = ['dead', 'paused', 'asleep', 'slow', 'cut', 'deaf', 'mute'];
-/** Of each turn of a node that is slow for ever: most of its time, but it keeps up. One that does not keep up is as good as paused. */
+/**
+ * Turn duration of a permanently slow node. It is busy most of the time but keeps up; a slower node
+ * would be equivalent to a paused one.
+ */
 const SLOW_TURN_MS = 8;
 /**
- * So much shorter where it has more to do than in production: all nodes ask it every second which blobs are needed, and not every
- * ten minutes; a few log entries have a turn of their own and wait for it behind all else, and not hundreds.
+ * Factor that shortens a slow node's turns for each setting that gives it more turns than in
+ * production: blob sweeps every second instead of every ten minutes, and slices of a few log
+ * entries instead of hundreds.
  */
 const BUSY_SHARE = 0.6;
 const STEPS_OF_FEW = 200;
@@ -33,7 +38,7 @@ export interface Core {
   readonly broken: ReadonlyMap<SimNode, Broken>;
 }
 
-/** The cell that most nodes hold a log of, on their disks. */
+/** Returns the history of the cell whose log is on the most disks. */
 export function mainHistory(cluster: Cluster): CellHistory | undefined {
   const members = ({ cell }: CellHistory): number =>
     cluster.nodes.filter((node) => node.synced(cell).cell === cell).length;
@@ -42,7 +47,10 @@ export function mainHistory(cluster: Cluster): CellHistory | undefined {
     .sort((a, b) => members(b) - members(a) || b.commitIndex - a.commitIndex)[0];
 }
 
-/** Picks a random core that can elect under every configuration that somebody's log ends in, heals it, breaks the rest. */
+/**
+ * Picks a random core that is a quorum in every configuration that could still take effect, heals
+ * it and breaks all other nodes.
+ */
 export function healCore(cluster: Cluster, random: Prng): Core {
   const history = mainHistory(cluster);
   const configs = history === undefined ? [] : configsAtTail(cluster, history);
@@ -64,9 +72,10 @@ export function healCore(cluster: Cluster, random: Prng): Core {
   return { cell: history?.cell ?? ('' as CellId), nodes, broken };
 }
 
-/** These machines run from now on, and nothing is wrong with them. */
+/** Removes all faults from these nodes and keeps them running. */
 export function healNodes(cluster: Cluster, nodes: readonly SimNode[]): void {
-  // An operation that began before may fail yet, and end its node: its supervisor starts it again.
+  // A disk operation that started earlier may still fail and stop its node, so restart the node if
+  // that happens.
   cluster.onFatal = (node) => {
     if (nodes.includes(node))
       cluster.kernel.after(
@@ -78,7 +87,7 @@ export function healNodes(cluster: Cluster, nodes: readonly SimNode[]): void {
   for (const node of nodes) {
     node.diskFault = undefined;
     node.blobs.bytesMax = node.blobs.bytesTold = Infinity;
-    // Whoever upgrades a cluster comes to an end with it.
+    // Complete any rolling upgrade or graceful leave by restarting the node.
     if (node.leaving || node.level < LEVEL) cluster.crashNode(node, 'process');
     node.level = LEVEL;
     if (node.state === 'down') cluster.bootNode(node);
@@ -91,9 +100,9 @@ export function healNodes(cluster: Cluster, nodes: readonly SimNode[]): void {
 }
 
 /**
- * Whether the core still is a majority everywhere. A leader that does not know yet who is broken may have proposed, within
- * E of their last word, a configuration in which they are the majority: then nobody can help that cell any more (PROTOCOL
- * §5), and no progress can be asked of it.
+ * Whether the core is still a quorum in every configuration. Within one election timeout of losing
+ * the broken nodes, a leader may have proposed a configuration in which they are the majority. Such
+ * a cell cannot recover (see docs/internals/raft.md), so liveness is not required.
  */
 export function coreIsMajority(cluster: Cluster, core: Core): boolean {
   return configsAtTail(cluster, cluster.checkers.logs.history(core.cell)).every((config) =>
@@ -101,7 +110,7 @@ export function coreIsMajority(cluster: Cluster, core: Core): boolean {
   );
 }
 
-/** Whether the cell could still repair itself, had this node lost its disk. */
+/** Whether the cell would keep a quorum if this node lost its disk. */
 export function canLose(cluster: Cluster, node: SimNode): boolean {
   const history = mainHistory(cluster);
   const configs = history === undefined ? [] : configsAtTail(cluster, history);
@@ -120,7 +129,7 @@ function breakForEver(cluster: Cluster, node: SimNode, how: Broken): void {
   if (how === 'paused') cluster.pauseNode(node);
   if (how === 'asleep') cluster.suspendNode(node);
   if (how === 'slow') {
-    // It counts as alive, and may have to vote: slow is all that it is.
+    // A slow node counts as alive and may have to vote, so it must have no other fault.
     node.diskFault = undefined;
     cluster.slowNode(node, slowTurnMs(cluster));
   }
@@ -141,7 +150,7 @@ function slowTurnMs({ init: { storage } }: Cluster): number {
   return SLOW_TURN_MS * (isSwept ? BUSY_SHARE : 1) * (isCut ? BUSY_SHARE : 1);
 }
 
-/** The committed configuration, and each later one that may yet win. */
+/** Returns the committed configuration and every later one that could still be committed. */
 function configsAtTail(cluster: Cluster, history: CellHistory): Config[] {
   const configs: Config[] = [];
   const committed = history.committed.at(-1)?.config;

@@ -1,18 +1,18 @@
-/** What the simulator's process ends with. */
+/** The simulator's exit codes. */
 import type { Invariant } from '../checkers/checker.ts';
 
 export const EXIT_OK = 0;
-/** `--pipeline`: the run ended, and not with success. */
+/** With `--pipeline`: the run ended without succeeding. */
 export const EXIT_RUN_FAILED = 1;
-/** Arguments or files that do not fit. */
+/** An argument or input file is invalid. */
 export const EXIT_USAGE = 2;
-/** `--pipeline`: the run had not ended at the limit. */
+/** With `--pipeline`: the run had not ended at the time limit. */
 export const EXIT_PENDING = 8;
-/** A node ended by itself. */
+/** A node crashed without an injected fault. */
 export const EXIT_CRASH = 10;
-/** A healthy core made no progress. */
+/** A liveness invariant was violated: a healthy majority made no progress. */
 export const EXIT_LIVENESS = 11;
-/** Something wrong was done. */
+/** A safety invariant was violated. */
 export const EXIT_CORRECTNESS = 12;
 
 export function exitCodeOf(invariant: Invariant): number {

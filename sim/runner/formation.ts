@@ -1,12 +1,17 @@
-/** When a cluster is one: where runs, scenarios and drills begin. */
+/**
+ * Detects when a cluster has formed, which is the starting point of seeds, scenarios and drills.
+ */
 import { targetVoters } from '../../src/core/raft/autopilot.ts';
 import type { Cluster } from '../cluster.ts';
 import type { SimNode } from '../sim-node.ts';
 
-/** For all nodes to find each other and be in one cell, without faults. */
+/** Time allowed for all nodes to form one cell without faults. */
 export const FORMATION_MS = 30_000;
 
-/** All of these nodes work for one cell, with as many voters as it should have and no change of them under way. */
+/**
+ * Whether these nodes all work for one cell, which has its target number of voters and no pending
+ * membership change.
+ */
 export function isFormed(cluster: Cluster, nodes: readonly SimNode[]): boolean {
   const replica = cluster.leader(nodes)?.replica;
   if (

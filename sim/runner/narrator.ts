@@ -1,4 +1,7 @@
-/** Tells a simulation to people, in the ways that they asked for: lines while it happens, the last lines, a page. */
+/**
+ * Produces the output that the user requested: a live timeline, the last lines before a violation,
+ * or an HTML report.
+ */
 import { accessSync, constants, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { stdout } from '../../src/terminal/standard-streams.ts';
@@ -12,7 +15,10 @@ import { Timeline } from '../timeline/timeline.ts';
 
 type Wishes = Pick<MainArguments, 'trace' | 'html' | 'lines'>;
 
-/** Whether a page can be written there, asked before an hour is simulated for it. @throws Error in words for people. */
+/**
+ * Checks that the report can be written, before a long simulation starts.
+ * @throws Error if it cannot.
+ */
 export function checkPageFile(option: string, file: string): void {
   const folder = path.dirname(path.resolve(file));
   try {
@@ -42,7 +48,9 @@ export class Teller {
     this.#last = new LastEvents(wishes.lines);
   }
 
-  /** Before the simulation begins; or later, with `originMs`, when what came before is of no interest. */
+  /**
+   * Starts observing a cluster, either before the simulation or later with `originMs` as time 0.
+   */
   attach(cluster: Cluster, originMs = 0): Timeline {
     const { trace, html } = this.#wishes;
     const timeline = new Timeline(cluster, originMs);

@@ -1,4 +1,6 @@
-/** Everything that a seed decides, drawn at the start and printed before anything happens. */
+/**
+ * Draws all settings of a simulation from its seed. They are printed before the simulation starts.
+ */
 import { timingProfiles, type ProfileName } from '../../src/options/timing.ts';
 import type { StorageTuning, Timing } from '../../src/runtime/init.ts';
 import { CHECKPOINTED_MS } from '../workload/checkpoints.ts';
@@ -13,11 +15,17 @@ import { CURIOSITY, type WorkloadMix } from '../workload/workload.ts';
 export interface SimArguments {
   readonly seed: string;
   readonly nodes: number;
-  /** Length of the phase with faults, virtual minutes. */
+  /** Length of the fault phase in virtual minutes. */
   readonly minutes: number;
-  /** False: a quiet network and healthy nodes, for comparison. @default true */
+  /**
+   * Whether to inject faults. Disable it to get a healthy cluster for comparison.
+   * @default true
+   */
   readonly faults?: boolean;
-  /** The cluster falls apart, and its parts go on by themselves. @default false */
+  /**
+   * Whether the sides of a partition continue independently and merge later.
+   * @default false
+   */
   readonly parting?: boolean;
   readonly mutants?: ReadonlySet<string>;
   readonly print?: (line: string) => void;
@@ -30,24 +38,38 @@ export interface SimOptions {
   readonly profile: ProfileName;
   readonly timing: Timing;
   readonly slots: number;
-  /** Much smaller than in production, so that snapshots and new segments are common. */
+  /**
+   * Storage limits, much smaller than in production so that snapshots and new segments are
+   * frequent.
+   */
   readonly storage: StorageTuning;
-  /** Undefined: that of production, which nothing outlives here. */
+  /** Blob retention. Undefined selects the production value, which no simulation reaches. */
   readonly blobRetentionMs: number | undefined;
   readonly faults: FaultMix;
   readonly parting: PartingMix | undefined;
   readonly workload: WorkloadMix;
 }
 
-/** Work is what takes time to simulate: half of the seeds have little of it, and leave more for faults. */
+/**
+ * Runs are expensive to simulate, so half of the seeds submit few and leave more time for faults.
+ */
 const SUBMIT_EVERY_MS = [400, 1000, 3000, 3000, 10_000, 10_000, 10_000, 10_000];
-/** What matters there are runs that are under way when the cluster parts or meets: few, and long ones. */
+/**
+ * `--parting` seeds submit few, long runs, because only runs in progress during a partition or
+ * merge matter there.
+ */
 const PARTING_SUBMIT_EVERY_MS = [2000, 5000, 5000];
-/** Modules of an average pipeline. */
+/** Mean number of modules in a pipeline. */
 const MODULES_MEAN = 4.5;
-/** 0: as often as the entries say, even of a large state. That is what takes most time to simulate. */
+/**
+ * With 0, snapshots follow the entry count alone even for a large state. That is the most expensive
+ * setting, so it is rare.
+ */
 const SNAPSHOT_LOG_BYTES_MAX = [0, 1_000_000, 1_000_000, 1_000_000, 1_000_000, 1_000_000];
-/** What hanging, repeated and lost executions add to an average module; one node alone can then keep up. */
+/**
+ * Mean extra time per module for hung, repeated and lost executions. With it, a single node can
+ * keep up with the workload.
+ */
 const OVERHEAD_MS = 300;
 
 export function drawOptions({ seed, nodes, minutes, faults, parting }: SimArguments): SimOptions {
@@ -86,7 +108,7 @@ export function drawOptions({ seed, nodes, minutes, faults, parting }: SimArgume
         ...PIPELINE_MIX,
         durationMeanMs,
         cpuMax: slots,
-        // Older versions do not know them, and say so.
+        // Older versions reject these pipeline keys.
         ...(drawn.upgradeEveryMs > 0 ? { conditionRate: 0, graceRate: 0, hungryRate: 0 } : {}),
       },
       curiosity: CURIOSITY,
@@ -107,7 +129,10 @@ function drawStorage(random: Prng): StorageTuning {
   };
 }
 
-/** Sweeps that really happen: in production minutes lie between them, and a week before a file is old. */
+/**
+ * Draws short sweep intervals and retentions, so that sweeps happen. In production they are minutes
+ * and a week.
+ */
 function drawHousekeeping(random: Prng): Pick<StorageTuning, 'blobSweepMs' | 'blobRecentMs'> & {
   readonly blobRetentionMs: number | undefined;
 } {
@@ -119,7 +144,10 @@ function drawHousekeeping(random: Prng): Pick<StorageTuning, 'blobSweepMs' | 'bl
   };
 }
 
-/** One line of `key=value`, only what differs from a quiet cluster. */
+/**
+ * Formats the options as one line of `key=value` pairs. Fault settings appear only if they differ
+ * from a healthy cluster.
+ */
 export function describeOptions(options: SimOptions): string {
   const { faults, workload, seed, nodes, profile, slots, storage, faultMs } = options;
   const parts = [

@@ -1,4 +1,4 @@
-/** Figures of one run and of many, for people. */
+/** Formats the statistics of one simulation or of a sweep. */
 import type { SimResult } from './run.ts';
 
 export function formatFigures({ figures, hash }: SimResult): string {
@@ -18,12 +18,12 @@ function formatFaults(faults: Readonly<Record<string, number>>): string {
   return fired.map(([name, count]) => `${name} ${count}`).join(', ') || 'none';
 }
 
-/** What is kept of one run of many. */
+/** The part of a simulation's result that a sweep keeps. */
 export interface Outcome extends Pick<SimResult, 'figures' | 'violation'> {
   readonly options: { readonly seed: string };
 }
 
-/** Sums over a sweep. */
+/** Totals over all seeds of a sweep. */
 export class Totals {
   seeds = 0;
   virtualMs = 0;
@@ -60,7 +60,10 @@ export class Totals {
   }
 }
 
-/** @param elapsedMs wall time; less than the sum over the seeds when several processes were at work. */
+/**
+ * @param elapsedMs Elapsed wall time. With several processes it is less than the sum over the
+ * seeds.
+ */
 export function formatTotals(totals: Totals, elapsedMs = totals.wallMs): string {
   const {
     seeds,

@@ -1,6 +1,6 @@
 /**
- * One simulation: form a cell, faults, heal a majority core and freeze the rest, demand progress, look at everything once
- * more at the end.
+ * Runs one simulation: form a cell, inject faults, heal a majority and leave the rest broken,
+ * require progress, and run the final checks.
  */
 import { isFinal, isRunFinal } from '../../src/core/cell/state/state.ts';
 import { strangerPaths } from '../faults/cell-faults.ts';
@@ -18,10 +18,16 @@ import { drawOptions, type SimArguments, type SimOptions } from './options.ts';
 import type { SimNode } from '../sim-node.ts';
 import { Workload } from '../workload/workload.ts';
 
-/** Long enough for every kind of fault that is switched on to happen at least once; a disk is lost only where a majority is left. */
+/**
+ * A fault phase of this length is enough for every enabled fault to happen. Disk losses need the
+ * longest, since they wait until a quorum would survive.
+ */
 const ALL_FAULTS_MS = 45_000;
 
-/** A copy that somebody asked for counts as needed until it is given up, which takes a minute when its holder says nothing more. */
+/**
+ * A requested copy counts as needed until it is given up, which takes a minute if its holder stops
+ * responding.
+ */
 const TIDY_MS = 60_000;
 
 export interface SimFigures {
@@ -36,36 +42,47 @@ export interface SimFigures {
   readonly runs: number;
   readonly claims: number;
   readonly claimsAgain: number;
-  /** Results that stood for an execution. */
+  /** Number of results that were reused instead of executing the module. */
   readonly reused: number;
-  /** Results of items of a `foreach`. */
+  /** Number of results of `foreach` items. */
   readonly items: number;
   readonly reruns: number;
   readonly executions: number;
   readonly results: number;
   readonly retries: number;
-  /** Results with files; those that were sent back for want of copies; modules that ran again since theirs were lost. */
+  /**
+   * `filed` counts results with files, `sentBack` those rejected for too few copies, and
+   * `invalidated` modules rebuilt after losing their files.
+   */
   readonly filed: number;
   readonly sentBack: number;
-  /** Claims that gave back their room while files were copied. */
+  /** Number of claims that released their resources while their outputs were replicated. */
   readonly freed: number;
   readonly invalidated: number;
-  /** Of runs and of the queue, that a client was told of. */
-  /** Executions that went on from a checkpoint. */
+  /** Number of executions that resumed from a checkpoint. */
   readonly wentOn: number;
-  /** Blobs that sweeps removed. */
+  /** Number of blobs deleted by sweeps. */
   readonly swept: number;
   readonly clientPauses: number;
-  /** Of clients, in the history that was checked for S23; those whose outcome nobody knows; 1 if the check gave up. */
+  /**
+   * Client operations checked for S23. `unknownOutcomes` counts those without a reply, and
+   * `undecided` is 1 if the check gave up.
+   */
   readonly operations: number;
   readonly unknownOutcomes: number;
   readonly undecided: number;
   readonly faults: Readonly<Record<string, number>>;
-  /** Cells that some disk held at the end of the faults; with more than one, no progress is demanded. */
+  /**
+   * Number of cells with a log on some disk after the fault phase. Liveness is checked only if
+   * there is one.
+   */
   readonly cells: number;
-  /** 1 if the last change of members came too early to know who is broken, so that the core cannot lead any more. */
+  /**
+   * 1 if a membership change just before the liveness phase left the core without a quorum,
+   * otherwise 0.
+   */
   readonly cornered: number;
-  /** Virtual ms from the healing of the core to the end of all work. */
+  /** Virtual ms from healing the core until all work has ended. */
   readonly recoveryMs: number;
 }
 
@@ -74,7 +91,7 @@ export interface SimResult {
   readonly violation: Violation | undefined;
   readonly figures: SimFigures;
   readonly hash: string;
-  /** Newest lines of the timeline, oldest first. */
+  /** The last trace lines, oldest first. */
   readonly lastLines: readonly string[];
 }
 
@@ -94,7 +111,7 @@ export class Simulation {
   #recoveryMs = 0;
   #core: readonly SimNode[] = [];
   #cells = 1;
-  /** Founded while the cluster formed. */
+  /** Number of cells that were bootstrapped while the cluster formed. */
   #cellsFormed = 0;
   #cornered = false;
   #history: HistoryVerdict | undefined;
@@ -121,7 +138,7 @@ export class Simulation {
     this.#workload = new Workload(this.#cluster, workload, this.#cluster.random.fork('workload'));
   }
 
-  /** To look into after a run, or between its phases. */
+  /** The cluster, for inspection after the simulation or between its phases. */
   get cluster(): Cluster {
     return this.#cluster;
   }
@@ -133,7 +150,7 @@ export class Simulation {
     if (this.#cluster.violation !== undefined) return;
     this.#calm();
     if (this.#cluster.violation !== undefined) return;
-    // What clients were told by parts that knew nothing of each other fits no single order.
+    // Replies from independent sides of a partition are not linearizable, so S23 is not checked.
     if (this.#options.parting !== undefined) {
       this.#recoveryMs = reunite(this.#cluster, this.#workload);
       return;
@@ -178,7 +195,7 @@ export class Simulation {
     if (cluster.violation === undefined) this.#faultsFired();
   }
 
-  /** A fault that is switched on and never happens tests nothing. */
+  /** Reports enabled faults that never happened, since they would test nothing. */
   #faultsFired(): void {
     const { faults, faultMs } = this.#options;
     const { network } = faults;
@@ -199,7 +216,8 @@ export class Simulation {
     expect('resets', this.#cluster.network.figures.frames * network.resetRate);
     expect('stalls', this.#cluster.network.figures.frames * network.stallRate);
     expect('clogs', this.#cluster.network.figures.frames * network.clogRate);
-    // Where a cluster parts, all machines may be off for most of the time.
+    // With `--parting` all nodes may be down most of the time, so some faults legitimately never
+    // happen.
     const missing = this.#options.parting === undefined ? this.#injector.neverFired() : [];
     if (missing.length > 0 && faultMs >= ALL_FAULTS_MS && this.#cluster.nodes.length > 1)
       this.#fail('faults', `${missing.join()}: switched on, and never happened`);
@@ -208,7 +226,7 @@ export class Simulation {
   #calm(): void {
     const cluster = this.#cluster;
     cluster.network.options = { ...WIRED, delayMinMs: this.#options.faults.network.delayMinMs };
-    // Stalls and clogs that are under way end before the bounds are counted from.
+    // Let stalls and clogs in progress end before the liveness bounds start.
     const stalledUntil = Math.max(
       cluster.network.latestArrival,
       ...cluster.nodes.map((node) => node.diskStalledUntil),
@@ -220,7 +238,8 @@ export class Simulation {
     const cluster = this.#cluster;
     const core = healCore(cluster, cluster.random.fork('core'));
     this.#core = core.nodes;
-    // Who saw nobody until now may be about to found a cell: whom it dials it reaches a moment later.
+    // An isolated node may be just about to bootstrap a cell, since its dials need a moment to
+    // connect. Wait for that.
     cluster.run(this.#options.timing.seekMs + 2 * this.#options.timing.seekStepMs);
     this.#cells = cluster.checkers.logs
       .histories()
@@ -231,7 +250,8 @@ export class Simulation {
             (node) => node.synced(cell).cell === cell || cluster.checkers.keeping.keeps(node, cell),
           ),
       ).length;
-    // Cells that meet need all their machines; seeds with `parting` heal them all, and demand that.
+    // Merging cells needs all their nodes. Only `--parting` seeds heal every node and require a
+    // merge.
     if (this.#cells > 1) {
       this.#mayHaveFounded();
       return;
@@ -242,7 +262,10 @@ export class Simulation {
     demandRepair(cluster, core);
   }
 
-  /** Only a machine that knew of no cell may have founded another one where it saw nobody, or one that had waited for long. */
+  /**
+   * L5: a second cell is legitimate only if an isolated node knew no cell or had waited long enough
+   * for its own.
+   */
   #mayHaveFounded(): void {
     const { cluster } = this;
     const blank =
@@ -283,7 +306,7 @@ export class Simulation {
     }
   }
 
-  /** L11, where all clocks tell about the same time. */
+  /** Checks L11, but only if all wall clocks roughly agree. */
   #tidy(): void {
     const { blobRetentionMs, storage, faults } = this.#options;
     if (

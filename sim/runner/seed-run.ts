@@ -1,4 +1,4 @@
-/** One seed for people: its options, its timeline, its page, its figures, and how to see it again. */
+/** Runs one seed and prints its options, timeline, statistics and replay command. */
 import type { MainArguments } from './arguments.ts';
 import type { PageOutcome } from '../html/recording.ts';
 import { describeOptions, drawOptions, type SimArguments } from './options.ts';
@@ -34,7 +34,7 @@ export function replayCommand(
   );
 }
 
-/** @param tell somebody listens from the start; otherwise only if the seed fails. */
+/** @param teller Observes the simulation, if given. */
 function simulateSeed(args: MainArguments, seed: string, teller: Teller | undefined): SimResult {
   const given = simArguments(args, seed);
   const options = drawOptions(given);
@@ -45,7 +45,7 @@ function simulateSeed(args: MainArguments, seed: string, teller: Teller | undefi
   return simulation.result(performance.now() - started);
 }
 
-/** @param quiet one of many: says nothing unless it fails. */
+/** @param quiet Whether to print nothing unless the seed fails, as in a range of seeds. */
 export function runSeed(
   args: MainArguments,
   seed: string,
@@ -63,7 +63,7 @@ export function runSeed(
     if (tells) teller.writePage(pageOutcome(result));
     return result;
   }
-  // The same history once more, this time with somebody who tells it.
+  // Replay the same history with a timeline attached, to show what led to the violation.
   const witness = tells ? teller : new Teller({ ...args, trace: 'off' }, title, print);
   if (!tells) simulateSeed(args, seed, witness);
   if (args.trace === 'off') witness.printLast();

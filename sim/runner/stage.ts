@@ -1,7 +1,7 @@
 /**
- * Where drills and scenarios are played: a small healthy cluster, and hands to break it at an exact moment. A drill is the
- * shortest story in which a certain rule is all that stands between the cluster and a violation; without a mutant it ends
- * well. Scenarios have more words (scenarios/scene.ts).
+ * The test bed for drills and scenarios: a small healthy cluster with helpers to break it at an
+ * exact moment. A drill is the shortest script in which only one rule prevents a violation.
+ * Scenarios use the larger set of helpers in scenarios/scene.ts.
  */
 import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import type { ModuleSpec, RunPolicy, RunSpec } from '../../src/core/cell/spec/types.ts';
@@ -33,13 +33,22 @@ export interface Scenery {
   readonly storage?: StorageTuning;
   readonly blobRetentionMs?: number;
   readonly diskMeanMs?: number;
-  /** Cpu slots of each node. @default 4 */
+  /**
+   * Number of CPU slots on each node.
+   * @default 4
+   */
   readonly slots?: number;
   /** @default 'never' */
   readonly takeover?: Takeover;
-  /** So many of the nodes are not there yet: the last ones, with blank disks. @default 0 */
+  /**
+   * Number of nodes (the last ones) that are not started at first and have empty disks.
+   * @default 0
+   */
   readonly absent?: number;
-  /** Of the version that all nodes have at the start. @default LEVEL */
+  /**
+   * Feature level of all nodes at the start.
+   * @default LEVEL
+   */
   readonly level?: number;
 }
 
@@ -49,7 +58,10 @@ export interface Submission {
   readonly policy?: RunPolicy;
 }
 
-/** The run is over: a checker has spoken, or the story cannot go on. */
+/**
+ * Thrown to end a drill or scenario after a checker reports a violation or the script cannot
+ * continue.
+ */
 export class Over extends Error {}
 
 const NO_WORK = {
@@ -96,7 +108,7 @@ export class Stage {
     this.#present = this.cluster.nodes.slice(0, nodes - absent);
   }
 
-  /** All nodes in one cell, the voters at their target, nothing moving. */
+  /** Boots the nodes and waits until they form one idle cell with all its voters. */
   form(): void {
     const { cluster } = this;
     const present = this.#present;
@@ -112,31 +124,37 @@ export class Stage {
     if (!this.cluster.run(ms)) throw new Over();
   }
 
-  /** The story cannot go on as it is written. */
+  /** Fails because the script cannot continue as written. */
   protected stuck(what: string): never {
     throw new Error(`drill: ${what}`);
   }
 
-  /** @param what to say when it does not come, which is a fault of the drill. */
+  /**
+   * Runs until `done` returns true. A timeout is a bug in the drill.
+   * @param what Describes the condition in the timeout message.
+   */
   until(what: string, done: () => boolean, withinMs = 10_000, stepMs = 0.05): void {
     if (this.cluster.runUntil(done, withinMs, stepMs)) return;
     if (this.cluster.violation !== undefined) throw new Over();
     this.stuck(`${what} did not come within ${withinMs} ms`);
   }
 
-  /** @returns whether it came. */
+  /**
+   * Runs until `done` returns true.
+   * @returns Whether that happened within `withinMs`.
+   */
   comes(done: () => boolean, withinMs: number, stepMs = 1): boolean {
     const came = this.cluster.runUntil(done, withinMs, stepMs);
     if (this.cluster.violation !== undefined) throw new Over();
     return came;
   }
 
-  /** A moment of the own choice of the seed, so that not every one plays at the same phase of all timers. */
+  /** Waits for a random time, so that different seeds hit different phases of the timers. */
   pause(maxMs: number): void {
     this.run(this.cluster.random.fork(`pause ${this.cluster.kernel.now}`).between(0, maxMs));
   }
 
-  // ── Cast ─────────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Nodes ──
 
   get leader(): SimNode {
     const leader = this.cluster.leader();
@@ -164,12 +182,15 @@ export class Stage {
     return node;
   }
 
-  /** As part of this node's process; when it is paused, as the first thing after. */
+  /**
+   * Runs `action` within the node's process. If the node is paused, it runs first when the node
+   * resumes.
+   */
   call(node: SimNode, action: (replica: Replica) => void): void {
     node.incarnation?.process.run(() => action(this.replica(node)));
   }
 
-  // ── Trouble ──────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Faults ──
 
   cutOneWay(from: SimNode, ...to: readonly SimNode[]): void {
     this.cluster.line('world', `cut: ${from.name}→${names(to)}`);
@@ -206,7 +227,10 @@ export class Stage {
     this.cluster.bootNode(node);
   }
 
-  /** L1 where half a network is healthy: somebody of these leads and is answered within 3E + 1 s. */
+  /**
+   * Requires (L1) that one of these nodes leads with a quorum within three election timeouts plus 1
+   * s.
+   */
   demandLeader(among: readonly SimNode[]): void {
     const boundMs = 3 * this.cluster.init.timing.electionMs + 1000;
     const leads = (): boolean => this.cluster.leader(among)?.replica?.mayPlan() === true;
@@ -218,7 +242,7 @@ export class Stage {
     this.run(1);
   }
 
-  /** These stay broken for ever: the others must make progress (L1 to L9). */
+  /** Requires progress (L1 to L9) from all other nodes while the `broken` ones stay broken. */
   demandProgress(broken: ReadonlyMap<SimNode, Broken>, workload: Workload = this.idle()): void {
     const nodes = this.cluster.nodes.filter((node) => !broken.has(node));
     const { cell } = this.replica(
@@ -241,7 +265,10 @@ export class Stage {
     return workload;
   }
 
-  /** Submits at the leader, under a new request key, if not said otherwise. @returns the key. */
+  /**
+   * Submits a run, by default to the leader and with a new request key.
+   * @returns The key.
+   */
   submit(
     modules: readonly ModuleSpec[],
     { key = this.#newKey(), node = this.leader, policy }: Submission = {},
@@ -276,7 +303,7 @@ export class Stage {
     return `drill-${this.#keys}`;
   }
 
-  /** Somebody but the leader who executes something now. */
+  /** Waits until a node other than the leader is running a module, and returns it. */
   worker(): SimNode {
     const busy = (): SimNode | undefined =>
       this.others(this.leader).find(
@@ -291,7 +318,7 @@ function names(nodes: readonly SimNode[]): string {
   return nodes.map(({ name }) => name).join(' ');
 }
 
-/** `count` equal modules that need nothing. */
+/** Returns `count` identical modules without dependencies. */
 export function modulesOf(
   count: number,
   behaviour: Behaviour,

@@ -1,10 +1,10 @@
-/** Small helpers around the document. */
+/** DOM helpers for the HTML report. */
 
 export function byId(id: string): HTMLElement {
   return byKind(id, HTMLElement);
 }
 
-/** @throws Error when there is none, or one of another kind. */
+/** @throws Error if the element is missing or has a different type. */
 export function byKind<T extends Element>(id: string, kind: abstract new () => T): T {
   const found = document.getElementById(id) as Element | null;
   if (!(found instanceof kind)) throw new Error(`no ${kind.name} with the id ${id}`);
@@ -35,7 +35,7 @@ export function svg(
   return made;
 }
 
-/** Status = colour, icon and word. */
+/** Creates a status badge with a colour, an icon and a label. */
 export function pill(kind: string, icon: string, text: string, title = ''): HTMLElement {
   return element(
     'span',
@@ -44,7 +44,7 @@ export function pill(kind: string, icon: string, text: string, title = ''): HTML
   );
 }
 
-/** Of the present colour scheme. */
+/** Returns the value of a CSS colour variable in the current colour scheme. */
 export function colour(name: string): string {
   return getComputedStyle(document.documentElement).getPropertyValue(`--${name}`).trim();
 }
@@ -53,7 +53,10 @@ export function seconds(ms: number, digits = 3): string {
   return `${(ms / 1000).toFixed(digits)} s`;
 }
 
-/** Sets the size of a canvas to what it takes on the page, sharp on dense displays. @returns its drawing context, in CSS pixels. */
+/**
+ * Resizes a canvas to its displayed size at the device pixel ratio.
+ * @returns Its drawing context, scaled to CSS pixels.
+ */
 export function sized(
   canvas: HTMLCanvasElement,
   height: number,

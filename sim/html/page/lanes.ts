@@ -1,4 +1,7 @@
-/** Time as a picture: a row for each node with its states and executions, and the thin band above the scrubber. */
+/**
+ * Draws the time chart: one row per node with its states and executions, and the overview band
+ * above the scrubber.
+ */
 import { byKind, colour, seconds, sized } from './dom.ts';
 import { endColour } from './lists.ts';
 import type { Model } from './model.ts';
@@ -118,7 +121,7 @@ export class Lanes {
     }
   }
 
-  /** When any path was cut. */
+  /** Draws the periods during which any link was blocked. */
   #cuts(
     draw: CanvasRenderingContext2D,
     x: (at: number) => number,
@@ -186,7 +189,10 @@ export class Lanes {
     draw.textAlign = 'left';
   }
 
-  /** Above the scrubber: who led, when nobody did, faults, the violation. Its ends stand above those of the thumb. */
+  /**
+   * Draws the band above the scrubber with leaders, leaderless periods, faults and the violation.
+   * It is inset to line up with the slider's thumb.
+   */
   #band(time: number): void {
     const { fromMs, toMs, violation, nodes } = this.#model.data;
     const inset = 8;
@@ -226,7 +232,7 @@ interface Span {
 
 const spansOf = new WeakMap<Model, Span[]>();
 
-/** From the first path cut to the last one healed. */
+/** Returns the periods during which at least one link was blocked. */
 function cutSpans(model: Model): Span[] {
   const known = spansOf.get(model);
   if (known !== undefined) return known;

@@ -1,4 +1,7 @@
-/** The parts in words: table of nodes, runs with their modules, events. */
+/**
+ * Renders the text sections of the report: the node table, the runs with their modules, and the
+ * events.
+ */
 import { EVENT_KINDS, EXECUTION_ENDS, MODULE_PHASES, RUN_PHASES, type EventRow } from '../data.ts';
 import { byId, element, pill, seconds } from './dom.ts';
 import { lastBefore, type Model, type NodeNow } from './model.ts';
@@ -6,7 +9,7 @@ import { lookOf } from './stage.ts';
 
 const RUNS_SHOWN_MAX = 14;
 const CHIPS_MAX = 60;
-/** An ended run stays for this long. */
+/** A finished run stays listed for this long. */
 const ENDED_SHOWN_MS = 8000;
 const EVENTS_BEFORE = 60;
 const EVENTS_AFTER = 120;
@@ -131,7 +134,7 @@ function chip(model: Model, run: number, module: number, name: string, time: num
   }
 }
 
-/** For the canvas: which colour an execution has. */
+/** Returns the name of the colour for an execution with this outcome. */
 export function endColour(ended: number): string {
   const word = EXECUTION_ENDS[ended] ?? 'running';
   return word === 'succeeded'
@@ -178,7 +181,7 @@ export class EventList {
     return this.#model.data.events.filter(([, kind]) => !this.#hidden.has(kind));
   }
 
-  /** Of the kinds that are shown. */
+  /** The times of the events that pass the current filter. */
   get times(): number[] {
     return this.#events.map(([time]) => time);
   }

@@ -1,4 +1,7 @@
-/** The player: one moment in time, and everything on the page shows how it stood then. */
+/**
+ * The report's player. It holds the current time and makes every section show the state at that
+ * time.
+ */
 import type { ReplayData } from '../data.ts';
 import { byId, byKind, element, seconds } from './dom.ts';
 import { Lanes } from './lanes.ts';
@@ -33,7 +36,7 @@ class Player {
     this.#fromHash();
   }
 
-  /** NaN: the same moment, drawn anew. */
+  /** Seeks to `time`. Pass NaN to redraw the current time. */
   goTo(time: number): void {
     if (!Number.isNaN(time)) this.#time = Math.min(data.toMs, Math.max(data.fromMs, time));
     this.#draw();
@@ -42,7 +45,7 @@ class Player {
         `${seconds(this.#time)}: ${byId('leader').textContent} ${byId('broken').textContent}`;
   }
 
-  /** `#t=12.5` opens the page at that second. */
+  /** Seeks to the time in the URL fragment: `#t=12.5` opens the report at 12.5 s. */
   #fromHash(): void {
     const found = /t=([\d.]+)/.exec(location.hash);
     if (found !== null) this.goTo(Number(found[1]) * 1000);
@@ -83,7 +86,7 @@ class Player {
     else if (this.#playing) this.#frame = requestAnimationFrame((next) => this.#tick(next));
   }
 
-  /** To the next of `times` in this direction. */
+  /** Seeks to the nearest of `times` in the given direction. */
   #jump(times: readonly number[], direction: 1 | -1): void {
     this.#setPlaying(false);
     const target =

@@ -1,4 +1,7 @@
-/** How everything stood at a moment: each thing has its own rising list of changes, searched by time. */
+/**
+ * Looks up the state at any time. Each node, link, run and module has its own list of changes,
+ * sorted by time.
+ */
 import {
   EVENT_KINDS,
   NODE_ROLES,
@@ -14,7 +17,7 @@ import {
 
 type Dated = readonly [time: number, ...rest: unknown[]];
 
-/** Position of the last element that is not later than `time`; -1 = all are. */
+/** Returns the index of the last element at or before `time`, or -1 if there is none. */
 export function lastBefore(list: readonly Dated[], time: number): number {
   let [low, high] = [0, list.length];
   while (low < high) {
@@ -42,11 +45,11 @@ export interface NodeNow {
   readonly term: number;
   readonly cell: string;
   readonly commitIndex: number;
-  /** When this role and term began. */
+  /** The time at which the node entered this role and term. */
   readonly since: number;
 }
 
-/** A node in one state and role. */
+/** A period during which a node has the same state and role. */
 export interface StateSpan {
   readonly start: number;
   readonly end: number;
@@ -57,12 +60,12 @@ export interface StateSpan {
 export class Model {
   readonly data: ReplayData;
   readonly nodeChanges: NodeChange[][];
-  /** At `from * nodes + to`. */
+  /** The changes of each link, indexed by `from * nodes + to`. */
   readonly linkChanges: LinkChange[][];
   readonly #modules: ModuleChange[][][];
   readonly #runs: RunChange[][];
   readonly executions: ExecutionSpan[][];
-  /** Per node, without gaps. */
+  /** The consecutive state spans of each node. */
   readonly spans: StateSpan[][];
   readonly leaderTimes: number[];
   readonly faultTimes: number[];
@@ -112,13 +115,13 @@ export class Model {
     return this.data.nodes.map((_, index) => this.node(index, time));
   }
 
-  /** 0 open, 1 cut, 2 clogged. */
+  /** Returns the state of a link: 0 open, 1 blocked, 2 clogged. */
   link(from: number, to: number, time: number): number {
     const changes = this.linkChanges[from * this.data.nodes.length + to] ?? [];
     return changes[lastBefore(changes, time)]?.[3] ?? 0;
   }
 
-  /** 0 to 9, both directions. */
+  /** Returns the traffic level from 0 to 9 of the busier direction between two nodes. */
   traffic(a: number, b: number, time: number): number {
     const { pairs, spanMs } = this.data.traffic;
     const span = Math.floor(time / spanMs);
@@ -141,12 +144,14 @@ export class Model {
     return changes[lastBefore(changes, time)];
   }
 
-  /** Executions under way on a node. */
+  /** Returns the executions running on a node at the given time. */
   executing(node: number, time: number): ExecutionSpan[] {
     return (this.executions[node] ?? []).filter(([start, end]) => start <= time && time < end);
   }
 
-  /** Highest term wins: an older leader may not know yet that it is one no more. */
+  /**
+   * Returns the leaders, highest term first. An older leader may not know yet that it was deposed.
+   */
   leaders(now: readonly NodeNow[]): NodeNow[] {
     return now
       .filter(({ role, state }) => role === 'leader' && state !== 'down')

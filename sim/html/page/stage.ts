@@ -1,11 +1,11 @@
-/** The picture of the network: nodes in a ring, the links between them, what is broken. */
+/** Draws the network: the nodes in a ring and the links between them, including broken ones. */
 import { compareNames, describePaths, type NamedPath } from '../../timeline/names.ts';
 import { byId, byKind, seconds, svg } from './dom.ts';
 import type { Model, NodeNow } from './model.ts';
 
-/** Beyond this only broken links are drawn. */
+/** With more nodes than this, only broken links are drawn. */
 const ALL_LINKS_NODES_MAX = 24;
-/** Up to this many broken links carry a mark each; more of them would be a thicket. */
+/** Broken links get a marker only if there are at most this many, to avoid clutter. */
 const MARKED_MAX = 8;
 
 interface Place {
@@ -28,7 +28,7 @@ export class Stage {
     const around = angles.map((angle): Place =>
       count === 1 ? { x: 0, y: 0 } : { x: ring * Math.cos(angle), y: ring * Math.sin(angle) },
     );
-    // Room for the words below and beside a node.
+    // Leave space for the labels below and beside each node.
     const [left, top] = [
       Math.min(...around.map(({ x }) => x)) - 58,
       Math.min(...around.map(({ y }) => y)) - this.#radius - 6,
@@ -111,7 +111,7 @@ export class Stage {
     const lines = [this.#line(a, b, { class: `link ${kind}${marked ? '' : ' faded'}` })];
     if (kind === 'clogged' || !marked) return lines;
     if (both) return [...lines, ...this.#cross(a, b)];
-    // One way: a bar where nothing arrives.
+    // For a one-way partition, draw a bar at the end that receives nothing.
     return [...lines, ...(there === 1 ? this.#stop(a, b) : this.#stop(b, a))];
   }
 
@@ -121,7 +121,7 @@ export class Stage {
     return [svg('path', { class: 'bar', d: `M${x - 5} ${y - 5}l10 10M${x - 5} ${y + 5}l10 -10` })];
   }
 
-  /** An arrow that ends at a bar: what `from` sends does not reach `to`. */
+  /** Draws an arrow that ends at a bar, to show that `from` cannot reach `to`. */
   #stop(from: number, to: number): SVGElement[] {
     const [p, q] = [this.#place(from), this.#place(to)];
     const length = Math.hypot(q.x - p.x, q.y - p.y);
@@ -173,7 +173,7 @@ export interface Look {
   readonly word: string;
 }
 
-/** How a node is shown, everywhere. */
+/** Returns the shape, badge, icon and label of a node, used throughout the report. */
 export function lookOf({ state, role }: NodeNow): Look {
   if (state === 'down') return { shape: 'down', pill: 'off', icon: '✕', word: 'down' };
   if (state === 'paused')
