@@ -196,7 +196,7 @@ export class Cluster {
     this.trace.line(this.kernel.now, who, text);
   }
 
-  // ── Node lifecycle ──
+  // ── Node lifecycle ─────────────────────────────────────────────────────────────────────────────
 
   bootNode(node: SimNode): void {
     if (node.incarnation !== undefined) throw new Error(`${node.name} is already up`);
@@ -413,7 +413,7 @@ export class Cluster {
     this.checkers.keeping.diskReplaced(node, source);
   }
 
-  // ── Queries ──
+  // ── Queries ────────────────────────────────────────────────────────────────────────────────────
 
   up(): SimNode[] {
     return this.nodes.filter((node) => node.state === 'up');
@@ -434,7 +434,7 @@ export class Cluster {
     return this.init.mutants?.has('orphans-live') === true;
   }
 
-  // ── Internals ──
+  // ── Internals ──────────────────────────────────────────────────────────────────────────────────
 
   #makeNode(index: number): SimNode {
     const name = this.init.names?.[index] ?? `n${index + 1}`;

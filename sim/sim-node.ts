@@ -1,4 +1,4 @@
-/** One machine of the simulation, through all incarnations of the node on it. */
+/** One simulated machine, with the state that persists across restarts of its node. */
 import { LEVEL } from '../src/core/cell/spec/level.ts';
 import type { Capabilities } from '../src/core/cell/spec/types.ts';
 import type { DiskRoom } from '../src/ports/disk.ts';
@@ -16,10 +16,10 @@ import type { SimTransport } from './ports/transport.ts';
 
 export type NodeState = 'up' | 'paused' | 'down';
 
-/** What exists only while a process runs. */
+/** The state that exists only while the node's process runs. */
 export interface Incarnation {
   readonly process: Process;
-  /** What else runs on the machine: the supervisor and the modules. */
+  /** The process that stands for the supervisor and the modules. */
   readonly modules: Process;
   readonly runtime: NodeRuntime;
   readonly transport: SimTransport;
@@ -36,42 +36,45 @@ export class SimNode implements NodeView {
   disk: SimDisk;
   readonly blobs = new BlobShelf();
   boot = 0;
-  /** It was told to go in good order and is still there. */
+  /** Whether the node was asked to leave gracefully and has not exited yet. */
   leaving = false;
-  /** What this machine offers beside or instead of what all do; looked at when it boots. */
+  /** Capabilities that override the cluster's defaults. Read at boot. */
   capabilities: Partial<Capabilities> = {};
-  /** Its Node.js has zstd; looked at when it boots. */
+  /** Whether the node's Node.js supports zstd. Read at boot. */
   compresses = true;
-  /** How many times as long that takes beside other work on its processors. */
+  /** Factor by which other CPU load slows down compression. */
   compressSlowness = 1;
-  /** Rules that are switched off on this node alone, looked at when it boots; undefined = those of the cluster. */
+  /** Mutants for this node only, read at boot. Undefined selects the cluster's mutants. */
   mutants: ReadonlySet<string> | undefined;
-  /** Something that modules need is missing on this machine: all that begin there fail at once. Lasts through restarts. */
+  /**
+   * Whether a prerequisite is missing on this machine, so that every module fails immediately.
+   * Persists across restarts.
+   */
   lacksSomething = false;
-  /** Of the version that is installed on it, looked at when it boots. */
+  /** Feature level of the installed version. Read at boot. */
   level = LEVEL;
-  /** The same; only those that speak the same can talk. */
+  /** Wire protocol version, read at boot. Only nodes with the same version can connect. */
   wireVersion = 1;
-  /** Of each turn of the node; more than 0 on a slow machine. */
+  /** Duration of each event-loop turn; above 0 only on a slow machine. */
   turnCostMs = 0;
-  /** Called when this node writes or syncs next. */
+  /** Called before each of this node's disk operations. */
   onDiskWrite: (() => void) | undefined;
-  /** Asked before each operation of the disk. Lasts through restarts. */
+  /** Injects a fault into a disk operation. Persists across restarts. */
   diskFault: ((operation: DiskOperation) => DiskFault | undefined) | undefined;
-  /** How many writes and syncs its disk has begun. */
+  /** Number of writes and syncs that the disk has started. */
   readonly diskOperations = { write: 0, sync: 0 };
-  /** Operations that stall are done by then, virtual ms. */
+  /** Virtual time at which the current disk stall ends. */
   diskStalledUntil = 0;
-  /** What its disk says of its room; undefined = plenty. */
+  /** The disk space to report; undefined means plenty. */
   diskRoom: DiskRoom | undefined;
-  /** An injected fault failed an operation of this disk: the node may end itself. */
+  /** Whether an injected fault has failed a disk operation, which allows the node to exit. */
   diskFailed = false;
-  /** Members whose disk was damaged or wiped: they never come back. */
+  /** This node's former member IDs, which were lost permanently with a damaged or wiped disk. */
   readonly lostMembers = new Set<MemberId>();
   incarnation: Incarnation | undefined;
-  /** When it was started last, virtual ms. */
+  /** Virtual time of the last boot. */
   bootedAt = 0;
-  /** Of the incarnation before: its modules may live a moment longer than it did. */
+  /** The previous process's executor, whose modules may briefly outlive that process. */
   earlierExecutor: SimExecutor | undefined;
 
   constructor(

@@ -1,6 +1,7 @@
 /**
- * `npm run sim:sweep`: fresh seeds for as long as asked for, on one core or several, and the sums at the end: seeds,
- * virtual hours, faults by kind, violations. Each seed that fails is printed at once with the command that shows it.
+ * Entry point of `npm run sim:sweep`. It runs fresh seeds for a given time on one or more cores,
+ * prints each failing seed at once with its replay command, and ends with totals of seeds, virtual
+ * hours, faults and violations.
  */
 import { execFileSync, fork, type ChildProcess } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
@@ -108,7 +109,7 @@ class Sweep {
     this.#deadline = this.#started + args.minutes * 60_000;
   }
 
-  /** Undefined when there is nothing more to do. */
+  /** Returns the next seed, or undefined when the sweep is finished. */
   nextSeed(): string | undefined {
     const { seed, seedsMax, stop } = this.#args;
     if (
@@ -145,7 +146,7 @@ class Sweep {
     return runSeed(seed, this.#args);
   }
 
-  /** Runs `jobs` processes; each asks for the next seed when it is done with one. */
+  /** Starts `jobs` child processes and sends each a new seed whenever it finishes one. */
   async fork(): Promise<void> {
     const { jobs, nodes, seconds, parting } = this.#args;
     const worker = (): Promise<void> =>
@@ -182,7 +183,10 @@ function runSeed(seed: string, { nodes, seconds, parting }: EachSeed): Outcome {
   return { options: { seed }, figures, violation };
 }
 
-/** In a process of its own: seeds in, outcomes out, until the parent is gone. */
+/**
+ * Runs in a child process: receives seeds and sends back their outcomes until the parent
+ * disconnects.
+ */
 function work(each: EachSeed): void {
   const self = process as unknown as ChildProcess;
   self.on('message', (seed) => self.send(runSeed(seed as string, each)));

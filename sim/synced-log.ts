@@ -1,6 +1,7 @@
 /**
- * What a power cut at this instant would leave of one node's log. Follows the durable bytes frame by frame, so that the
- * checkers can ask at every message; only a changed set of files makes it read anew.
+ * The part of a node's log that would survive a power loss now. It reads the durable bytes
+ * incrementally, frame by frame, so that checkers can query it on every message. It rereads
+ * everything only when the set of files changes.
  */
 import { SkeinError } from '../src/errors.ts';
 import type { CellId, LogIndex, MemberId, NodeId, Term } from '../src/core/lib/ids.ts';
@@ -53,7 +54,7 @@ export class SyncedLog {
     };
   }
 
-  /** '' while the disk has no identity. */
+  /** The member ID on the disk, or '' if the disk has no identity yet. */
   get member(): MemberId | '' {
     return this.#member;
   }
@@ -72,27 +73,30 @@ export class SyncedLog {
       : this.#snapshotIndex;
   }
 
-  /** Does the log begin where the snapshot ends, or before? Otherwise nobody can make a state of it. */
+  /**
+   * Whether the log starts at or before the end of the snapshot. Otherwise no state can be
+   * recovered from it.
+   */
   get #connected(): boolean {
     return this.#replay.base.index <= this.#snapshotIndex;
   }
 
-  /** Newest snapshot that is durable and whole, 0 for none. */
+  /** Index of the newest durable, intact snapshot, or 0 if there is none. */
   get snapshotIndex(): LogIndex {
     return this.#snapshotIndex;
   }
 
-  /** 0 where it is not known. */
+  /** Returns the term of an entry, or 0 if it is unknown. */
   termAt(index: LogIndex): Term {
     return this.#replay.termAt(index);
   }
 
-  /** Is this entry, or a snapshot over it, there? */
+  /** Whether the disk has this entry or a snapshot that covers it. */
   holds(index: LogIndex, term: Term): boolean {
     return index <= this.#snapshotIndex || (this.#connected && this.#replay.termAt(index) === term);
   }
 
-  /** `holds` as it is now, whatever becomes of the disk. */
+  /** Returns a copy of `holds` that is unaffected by later changes to the disk. */
   frozen(): (index: LogIndex, term: Term) => boolean {
     const [snapshot, connected, last] = [this.#snapshotIndex, this.#connected, this.lastIndex];
     const terms = new Map<LogIndex, Term>();
@@ -102,7 +106,10 @@ export class SyncedLog {
     return (index, term) => index <= snapshot || terms.get(index) === term;
   }
 
-  /** @returns whether anything became durable since the last call. */
+  /**
+   * Reads newly durable data.
+   * @returns Whether there was any since the last call.
+   */
   update(): boolean {
     if (this.#version === this.#platter.version) return false;
     this.#version = this.#platter.version;
@@ -138,7 +145,10 @@ export class SyncedLog {
     this.#open(first?.sequence);
   }
 
-  /** A name alone is no snapshot: what a power cut would leave of its bytes counts. */
+  /**
+   * Whether the durable bytes of this snapshot file are complete. A durable file name alone is not
+   * enough.
+   */
   #isWhole(name: string): boolean {
     const file = this.#platter.durable(name);
     if (file === undefined) return false;

@@ -49,7 +49,7 @@ export class Chronicle {
     });
   }
 
-  // ── User actions ──
+  // ── User actions ───────────────────────────────────────────────────────────────────────────────
 
   /** Performs an action and reports its actual effect, since some targets may already be down. */
   did(action: Action, perform: () => void): void {
@@ -101,7 +101,7 @@ export class Chronicle {
       );
   }
 
-  // ── Leadership ──
+  // ── Leadership ─────────────────────────────────────────────────────────────────────────────────
 
   #stepped({ name, replica }: NodeView): void {
     if (replica === undefined) return;
@@ -139,7 +139,7 @@ export class Chronicle {
     return this.#listed(this.#cluster.nodes.filter(({ id }) => ids.has(id)));
   }
 
-  // ── Runs ──
+  // ── Runs ───────────────────────────────────────────────────────────────────────────────────────
 
   #applied({ node, entry, command, reply, events, first }: Applied): void {
     if (!first) return;

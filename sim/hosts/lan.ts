@@ -149,7 +149,7 @@ export class Lan {
     return this.hosts.filter((host) => !hosts.includes(host));
   }
 
-  // ── Faults ─────────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Faults ─────────────────────────────────────────────────────────────────────────────────────
 
   /**
    * Silently drops all traffic between the two groups in both directions, as a failed switch would.

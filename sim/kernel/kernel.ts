@@ -367,7 +367,7 @@ export class Process implements Clock {
     if (this.#queue.length > 0) this.#next();
   }
 
-  // ── Slow machines ──
+  // ── Slow machines ──────────────────────────────────────────────────────────────────────────────
 
   /**
    * Makes each turn take `turnCostMs`, during which other events queue. The normal value is 0.
@@ -398,7 +398,7 @@ export class Process implements Clock {
     });
   }
 
-  // ── Kernel only ──────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Kernel only ────────────────────────────────────────────────────────────────────────────────
 
   hold(event: Scheduled): void {
     this.#held.push(event);

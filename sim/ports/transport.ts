@@ -188,7 +188,7 @@ export class SimTransport implements Transport, Endpoint {
     );
   }
 
-  // ── Called by the network ──
+  // ── Called by the network ──────────────────────────────────────────────────────────────────────
 
   endTo(peer: NodeId): ConnectionEnd | undefined {
     return this.#ends.get(peer);
@@ -263,7 +263,7 @@ export class SimTransport implements Transport, Endpoint {
     this.#endList.splice(this.#endList.indexOf(end), 1);
   }
 
-  // ── Dialling ─────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Dialling ───────────────────────────────────────────────────────────────────────────────────
 
   #dialSoon(peer: NodeId, delayMs: number): void {
     const known = this.#known.get(peer);

@@ -118,7 +118,7 @@ export class Stage {
     this.run(2000);
   }
 
-  // ── Time ─────────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Time ───────────────────────────────────────────────────────────────────────────────────────
 
   run(ms: number): void {
     if (!this.cluster.run(ms)) throw new Over();
@@ -154,7 +154,7 @@ export class Stage {
     this.run(this.cluster.random.fork(`pause ${this.cluster.kernel.now}`).between(0, maxMs));
   }
 
-  // ── Nodes ──
+  // ── Nodes ──────────────────────────────────────────────────────────────────────────────────────
 
   get leader(): SimNode {
     const leader = this.cluster.leader();
@@ -190,7 +190,7 @@ export class Stage {
     node.incarnation?.process.run(() => action(this.replica(node)));
   }
 
-  // ── Faults ──
+  // ── Faults ─────────────────────────────────────────────────────────────────────────────────────
 
   cutOneWay(from: SimNode, ...to: readonly SimNode[]): void {
     this.cluster.line('world', `cut: ${from.name}→${names(to)}`);
@@ -253,7 +253,7 @@ export class Stage {
     if (this.cluster.violation !== undefined) throw new Over();
   }
 
-  // ── Work ─────────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Work ───────────────────────────────────────────────────────────────────────────────────────
 
   idle(): Workload {
     return new Workload(this.cluster, NO_WORK, this.cluster.random.fork('idle'));

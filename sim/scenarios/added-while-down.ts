@@ -1,8 +1,9 @@
 /**
- * A node is added while another one is down, which makes a cluster of four with two missing in other systems
- * (canonical/microk8s#2348, #2898, #4252). Here the new one takes the place of the dead one in one step. Then two of the three
- * vanish: nothing can repair that, so the third says that it is stalled, refuses writes and changes nothing; the one that was
- * replaced long ago is no help. One of the two comes back, and all goes on. (Founding a cell beside it belongs to cells that meet.)
+ * A node is added while another is down. In other systems that yields a cluster of four with two
+ * missing (canonical/microk8s#2348, #2898, #4252). Here the new node replaces the dead one in one
+ * step. Then two of the three voters fail, so the third reports that it is stalled, rejects writes
+ * and commits nothing; the replaced node cannot help. When one of the two returns, the cluster
+ * continues. (The merge scenarios cover takeovers.)
  */
 import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import { modulesOf } from '../runner/stage.ts';

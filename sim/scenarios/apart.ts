@@ -1,4 +1,4 @@
-/** What the scenarios about a partition of two nodes have in common. */
+/** Helpers for the scenarios that partition a cluster of two nodes. */
 import type { Concurrency, ModuleSpec } from '../../src/core/cell/spec/types.ts';
 import type { WriteRequest } from '../../src/protocol/messages.ts';
 import type { SimNode } from '../sim-node.ts';
@@ -8,7 +8,7 @@ import { demandOneCell } from './two-clusters.ts';
 
 export const TWO_NODES = { nodes: 2, takeover: 'two' } as const;
 
-/** The leader, and the standby that takes over and becomes the merge target. */
+/** Returns the leader, and the standby that will take over and become the merge target. */
 export function pairOf(scene: Scene): readonly [SimNode, SimNode] {
   const first = scene.newLeader();
   return [first, scene.others(first)[0]!];
@@ -33,7 +33,9 @@ export function send(scene: Scene, node: SimNode, request: WriteRequest): void {
   scene.run(100);
 }
 
-/** Modules that each need the one before, and take the given times in ms. */
+/**
+ * Returns a chain of modules, each depending on the previous one, with the given durations in ms.
+ */
 export function chain(...durations: readonly number[]): ModuleSpec[] {
   return durations.map((durationMs, at) => {
     const needs = at === 0 ? [] : [at - 1];

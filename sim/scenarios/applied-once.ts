@@ -1,7 +1,8 @@
 /**
- * The applied index and the state are saved one after the other, and the power fails between them: entries are applied twice
- * or never (etcd-io/etcd#13766, #13854). Here the state is a snapshot with its index inside and the log after it; nodes die
- * in the middle of writes, again and again, and every replica has the same state as one that never died.
+ * If the applied index and the state are saved separately, a power loss between the two applies
+ * entries twice or never (etcd-io/etcd#13766, #13854). Here a snapshot contains its own index.
+ * Nodes repeatedly die during writes, and every replica must end with the same state as one that
+ * never died.
  */
 import type { Scenario } from './scenario.ts';
 

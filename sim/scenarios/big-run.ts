@@ -1,10 +1,13 @@
-/** A run that takes about 180 KB in the log: a few of them are more than one message carries. */
+/** A run that takes about 180 KB in the log, so that a few of them exceed one message. */
 import type { ModuleSpec } from '../../src/core/cell/spec/types.ts';
 import { modulesOf } from '../runner/stage.ts';
 
 const BALLAST_LENGTH = 30_000;
 
-/** Equal texts would travel once. */
+/**
+ * Returns the modules of a big run. Each has different padding, because equal strings are encoded
+ * once.
+ */
 export function bigRun(): ModuleSpec[] {
   return modulesOf(6, { kind: 'ok', durationMs: 10 }).map((module, at) => ({
     ...module,

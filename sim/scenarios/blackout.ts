@@ -1,6 +1,6 @@
 /**
- * The power of all machines fails at once, several times, while clients write (nats-io/nats-server#7564: acknowledgements
- * had been sent before the sync). Every run that a client was told of is there afterwards.
+ * All nodes lose power at once, several times, while clients write. In nats-io/nats-server#7564,
+ * acknowledgements were sent before the sync. Every acknowledged run must survive.
  */
 import type { Scenario } from './scenario.ts';
 

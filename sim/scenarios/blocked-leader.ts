@@ -1,7 +1,7 @@
 /**
- * A long synchronous computation or a collection of garbage holds the leader up (tarantool/tarantool#7512, redisraft#19).
- * Others elect another one; when the first goes on it has reads and submits in its queue and thinks that it leads. No read
- * shows the past, and it does not plan.
+ * A long synchronous computation or garbage collection blocks the leader (tarantool/tarantool#7512,
+ * redisraft#19), and the others elect a new one. The old leader resumes with queued reads and
+ * submits and still considers itself leader. It must neither serve a stale read nor plan.
  */
 import type { Scenario } from './scenario.ts';
 

@@ -1,6 +1,6 @@
 /**
- * Machines that compile or render with all they have let a process wait for its turn, half a second at a time. Its clock goes
- * on meanwhile, so nothing that lives by a deadline is in doubt: nobody resigns for it, and no effectful module is killed.
+ * On fully loaded machines a process may wait half a second or more for the CPU. Its clock keeps
+ * running, so deadlines stay valid: no leader may resign and no effectful module may be killed.
  */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';

@@ -1,4 +1,7 @@
-/** The cable between two machines is plugged in for a moment, in which they hear of each other and no more. */
+/**
+ * A partition between two nodes heals just long enough for them to discover each other, but not to
+ * merge.
+ */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 

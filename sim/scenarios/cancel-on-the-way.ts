@@ -1,4 +1,7 @@
-/** A run is cancelled at a machine whose cell has just closed. In the next cell its number is that of another run. */
+/**
+ * A run is cancelled on a node whose cell has just closed. In the merge target, the same run number
+ * belongs to a different run.
+ */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 import { beginToMeet, demandOneCell, twoClusters } from './two-clusters.ts';

@@ -1,4 +1,7 @@
-/** A run with a clean-up is cancelled once through a follower, whose connection stalls until it has sent the cancel again. */
+/**
+ * A run with a cleanup module is cancelled once through a follower, whose connection stalls until
+ * it has resent the cancel.
+ */
 import { UNDER_ALL } from '../../src/core/cell/spec/limits.ts';
 import { chain, pairOf, send, TWO_NODES } from './apart.ts';
 import type { Scenario } from './scenario.ts';

@@ -1,6 +1,7 @@
 /**
- * Three plain machines, one with a GPU label, one with a tool in a version, one with another system. Modules that require one of
- * these run there and nowhere else; one that requires what nobody has waits, without being failed, until such a machine comes.
+ * The cluster has three plain nodes, one with a GPU label, one with a tool version and one with a
+ * different OS. Modules run only on nodes that meet their requirements. A module that no node can
+ * run waits, without failing, until a suitable node joins.
  */
 import type { ModuleSpec, Requires } from '../../src/core/cell/spec/types.ts';
 import type { ExecutionRecord } from '../ledger.ts';

@@ -1,6 +1,7 @@
 /**
- * Two clusters that both have runs get a cable between them (PROTOCOL §10 row 22): one cluster afterwards, with every run there
- * once and none lost. The senior one vanishes in the middle first: then the junior one goes on as it was.
+ * Two clusters that both have runs are connected (row 22 in docs/internals/scenarios.md). They must
+ * merge, with every run present exactly once. During the first attempt the merge target disappears,
+ * and the merge source must continue as before.
  */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';

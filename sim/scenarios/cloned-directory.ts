@@ -1,6 +1,7 @@
 /**
- * A data directory is copied to a second machine, as an administrator may do to add a node, and again onto a machine that was a
- * member itself. Each disk names its node, so a copy is nobody's: it is put aside, and its machine joins as a new member.
+ * A data directory is copied to a new machine, as an administrator might do to add a node, and then
+ * to an existing member. Each disk records its node's ID, so the copy is set aside and the machine
+ * joins as a new member.
  */
 import type { SimNode } from '../sim-node.ts';
 import { copyDisk } from './disks.ts';

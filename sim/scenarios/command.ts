@@ -1,4 +1,4 @@
-/** `npm run sim -- --scenario NAME` and `--list`. */
+/** Implements `npm run sim -- --scenario NAME` and `--list`. */
 import type { MainArguments } from '../runner/arguments.ts';
 import { EXIT_OK, exitCodeOf } from '../runner/exit-codes.ts';
 import type { PageOutcome } from '../html/recording.ts';
@@ -10,7 +10,7 @@ import type { Scenario } from './scenario.ts';
 
 type Print = (text: string) => void;
 
-/** @param table as the documentation has it. */
+/** @param table Whether to print the Markdown table for the documentation. */
 export function listScenarios(table: boolean, print: Print): void {
   if (table) {
     print(scenarioTable());
@@ -21,7 +21,7 @@ export function listScenarios(table: boolean, print: Print): void {
     print(`${name.padEnd(width)}  ${number.padEnd(6)}  ${tells}`);
 }
 
-/** @returns the exit code: that of the worst seed. */
+/** @returns The highest exit code of all seeds. */
 export function runScenario(args: MainArguments, scenario: Scenario, print: Print): number {
   let exitCode = EXIT_OK;
   let paged = false;
@@ -65,7 +65,7 @@ function playSeed(args: MainArguments, scenario: Scenario, seed: string, print: 
     if (tells) teller.writePage(outcomeOf(played, figures));
     return played;
   }
-  // The same story once more, this time with somebody who tells it.
+  // Replay the same history with a timeline attached, to show what led to the violation.
   const witness = tells ? teller : new Teller({ ...args, trace: 'off' }, title, print);
   if (!tells) play(witness);
   if (args.trace === 'off') witness.printLast();

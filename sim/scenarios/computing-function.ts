@@ -1,14 +1,14 @@
 /**
- * A function that a program has registered with its node computes for fifteen seconds: the event loop of the node is its own
- * until it returns, and others hear nothing meanwhile. The node is there, so the function is called once, whether its node led
- * or not; a node that is gone in the middle of one is lost as ever.
+ * A registered function blocks its node's event loop for 15 seconds, so the node sends nothing. The
+ * node is still alive, so the function must be called only once, on a leader as on a follower. If
+ * the node really dies meanwhile, the function runs elsewhere as usual.
  */
 import { COMPUTING_FUNCTION } from '../workload/bundles.ts';
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 
 const COMPUTES_MS = 15_000;
-/** So many that each node has some. */
+/** Enough calls that every node gets some. */
 const CALLS = 12;
 
 export const computingFunction: Scenario = {

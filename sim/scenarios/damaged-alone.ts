@@ -1,6 +1,7 @@
 /**
- * The only voter's log is damaged, and somebody starts a new, empty node beside it. What nobody else has must stay: the
- * node with the damaged log neither goes over to the new one nor founds a cell of its own.
+ * The only voter's log is damaged, and an empty node is started beside it. The damaged log is the
+ * only copy of the runs, so its node must neither join the new node nor bootstrap a cell of its
+ * own.
  */
 import { modulesOf } from '../runner/stage.ts';
 import { flipLog } from './disks.ts';

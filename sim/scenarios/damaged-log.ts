@@ -1,8 +1,8 @@
 /**
- * Damage in the middle of a log: the node that cuts it there and goes on has forgotten what it acknowledged, and votes and
- * leads without it (nats-io/nats-server#7587). Two of five logs are damaged, one by a bit, one by a missing piece, and the
- * leader is cut off: the two that are left may not be elected with the help of the damaged ones. When the leader is back,
- * those are replaced and come as new members.
+ * A node that truncates its log at a damaged frame forgets entries that it acknowledged, and may
+ * vote or lead without them (nats-io/nats-server#7587). Here two of five logs are damaged, by a
+ * flipped bit and by a missing piece, and the leader is cut off. The damaged nodes must not help
+ * the other two to elect a leader. When the leader returns, they rejoin as new members.
  */
 import { flipLog, truncateLog } from './disks.ts';
 import type { Scenario } from './scenario.ts';

@@ -1,14 +1,16 @@
 /**
- * A node that was removed or demoted while it was away runs on, has a higher term than the leader, and deposes one leader
- * after the other (hashicorp/raft#524, #525). The removed one is not asked by anybody and its PreVote is refused. The
- * demoted one answers an Append with its term, which costs one election and no second one, since it has no vote to ask with. A third one is evicted
- * while it is connected: it is told, and comes back as a new member.
+ * A node that was removed or demoted while partitioned returns with a higher term and deposes one
+ * leader after another (hashicorp/raft#524, #525). Here the removed node receives no Appends and
+ * its PreVote is rejected. The demoted node's term causes one election but no more, since it cannot
+ * campaign. A third node is evicted while connected; it is notified and rejoins as a new member.
  */
 import type { SimNode } from '../sim-node.ts';
 import type { Scene } from './scene.ts';
 import type { Scenario } from './scenario.ts';
 
-/** A word of the leader that it shall campaign was on its way when the node was cut off: it does, in vain, in a new term. */
+/**
+ * Partitions a node and delivers a late TimeoutNow, so that it campaigns in a new term and loses.
+ */
 function raiseTerm(scene: Scene, node: SimNode): void {
   const leader = scene.member(scene.newLeader());
   scene.isolate(node);
@@ -21,7 +23,7 @@ function raiseTerm(scene: Scene, node: SimNode): void {
       lastTerm: replica.raft.termAt(lastIndex) ?? 0,
     });
   });
-  // Until nothing that was said meanwhile waits in a connection.
+  // Wait until the connections time out, so that no stalled message is delivered later.
   scene.run(scene.cluster.network.options.cutNoticedMaxMs + 500);
   scene.demand(
     'L10',
@@ -54,7 +56,7 @@ export const demotedNode: Scenario = {
     const { term } = scene.replica(a).raft;
     const deposed = (): boolean =>
       scene.replica(a).raft.role !== 'leader' || scene.replica(a).raft.term !== term;
-    // An answer of it to what it was sent as a member, long on its way.
+    // Deliver a long-delayed reply that the node sent while it was still a member.
     const late = scene.replica(x).raft.term;
     scene.call(a, (replica) =>
       replica.receive(scene.member(x), {

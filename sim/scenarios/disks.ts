@@ -1,11 +1,14 @@
-/** What happens to disks in scenarios, while their node is down. Who loses what it had synced is counted as lost. */
+/**
+ * Disk faults for scenarios, applied while the node is down. A member that loses synced data is
+ * reported to the checkers as lost.
+ */
 import { IDENTITY_FILE, listStorage } from '../../src/runtime/storage/names.ts';
 import { scanSegment } from '../../src/runtime/storage/scan.ts';
 import { imageReader } from '../ports/disk.ts';
 import type { SimNode } from '../sim-node.ts';
 import type { Stage } from '../runner/stage.ts';
 
-/** A bit in the middle of the log, long before its last frame. The node loses its power first. */
+/** Cuts the node's power and flips a bit in the middle of its log, well before the last frame. */
 export function flipLog(scene: Stage, node: SimNode): void {
   scene.crash(node, 'power');
   const reader = imageReader(node.disk.syncedImage());
@@ -16,11 +19,11 @@ export function flipLog(scene: Stage, node: SimNode): void {
   const frame = frames[Math.floor(frames.length / 2)]!;
   scene.cluster.line(node.name, `a bit flips in ${frame.file} at ${frame.offset}`);
   scene.cluster.diskLost(node);
-  // Behind the header: a byte of the payload.
+  // The offset skips the frame header and hits the payload.
   node.disk.flipBit(frame.file, frame.offset + 40, 3);
 }
 
-/** The second half of a segment in the middle of the log is gone. */
+/** Cuts the node's power and removes the second half of a segment in the middle of its log. */
 export function truncateLog(scene: Stage, node: SimNode): void {
   scene.crash(node, 'power');
   const image = new Map(node.disk.syncedImage());
@@ -36,7 +39,7 @@ export function truncateLog(scene: Stage, node: SimNode): void {
   node.disk.platter.restore(image);
 }
 
-/** The small file that says whose log this is, as a cleaner of old files may take it. */
+/** Cuts the node's power and deletes its identity file, as a cleanup job for old files might. */
 export function loseIdentity(scene: Stage, node: SimNode): void {
   scene.crash(node, 'power');
   scene.cluster.line(node.name, `the file ${IDENTITY_FILE} is gone`);
@@ -45,7 +48,10 @@ export function loseIdentity(scene: Stage, node: SimNode): void {
   node.disk.platter.restore(image);
 }
 
-/** A bit in every snapshot on the disk. @returns how many there were. */
+/**
+ * Cuts the node's power and flips a bit in each of its snapshots.
+ * @returns The number of snapshots.
+ */
 export function flipSnapshots(scene: Stage, node: SimNode): number {
   scene.crash(node, 'power');
   const image = node.disk.syncedImage();
@@ -57,13 +63,13 @@ export function flipSnapshots(scene: Stage, node: SimNode): number {
   return snapshots.length;
 }
 
-/** A new, empty disk in the same machine. */
+/** Cuts the node's power and replaces its disk with an empty one. */
 export function wipe(scene: Stage, node: SimNode): void {
   scene.crash(node, 'power');
   scene.cluster.replaceDisk(node);
 }
 
-/** Instead of its own, this machine gets what the disk of another one holds now. */
+/** Cuts the power of `to` and replaces its disk with a copy of the disk of `from`. */
 export function copyDisk(scene: Stage, from: SimNode, to: SimNode): void {
   scene.crash(to, 'power');
   scene.cluster.replaceDisk(to, from);

@@ -1,6 +1,6 @@
 /**
- * Of two machines that are apart, the one that led gets as far as a deployment. The other one has not even judged the condition
- * before it when they meet, and must not deploy again.
+ * During a partition of two nodes, the old leader runs a deployment. The other node has not yet
+ * evaluated the deployment's condition when they merge, and must not deploy again.
  */
 import { compileCondition } from '../../src/pipeline/expressions/condition.ts';
 import { modulesOf } from '../runner/stage.ts';

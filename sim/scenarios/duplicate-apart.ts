@@ -1,4 +1,7 @@
-/** Two requests are each submitted on both sides of a partition. One runs on both sides, and the other waits on one. */
+/**
+ * Two requests are each submitted on both sides of a partition. The first runs on both sides; the
+ * second runs on one side and waits on the other.
+ */
 import { chain, merge, pairOf, partition, release, TWO_NODES } from './apart.ts';
 import type { Scenario } from './scenario.ts';
 

@@ -1,6 +1,6 @@
 /**
- * Two machines, of which one has the vote. It dies in the middle of a run: the other one goes on with everything. What died
- * comes back with its old log, and both are one cluster again.
+ * In a cluster of two nodes, the only voter dies during a run and the other node takes over. The
+ * dead node then returns with its old log, and the two form one cluster again.
  */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
@@ -15,7 +15,7 @@ export const eitherOfTwo: Scenario = {
   play(scene) {
     const first = scene.newLeader();
     const second = scene.others(first)[0]!;
-    // Each needs the one before it.
+    // Each module depends on the previous one.
     const chain = modulesOf(6, { kind: 'ok', durationMs: 2000 }).map((module, at) => ({
       ...module,
       needs: at === 0 ? [] : [at - 1],

@@ -1,8 +1,11 @@
-/** How long until the next claim is committed when the leader ends (T1), and what handing over costs. */
+/**
+ * Measures the time until the next claim after the leader fails (T1), and the duration of a
+ * leadership transfer.
+ */
 import type { CrashKind } from '../cluster.ts';
 import { busyWorkload, leaderOf, steadyCluster, type SteadyInit } from './steady.ts';
 
-/** @returns virtual ms from the end of the leader to the next committed claim. */
+/** Returns the virtual ms from the leader's failure to the next committed claim. */
 export function failoverMs(init: SteadyInit, how: CrashKind | 'pause'): number {
   const cluster = steadyCluster(init);
   busyWorkload(cluster);
@@ -17,7 +20,7 @@ export function failoverMs(init: SteadyInit, how: CrashKind | 'pause'): number {
   return cluster.kernel.now - before;
 }
 
-/** @returns virtual ms from the wish to hand over to the election of the new leader. */
+/** Returns the virtual ms from requesting a leadership transfer to the new leader's election. */
 export function transferMs(init: SteadyInit, busy: boolean): { readonly electedMs: number } {
   const cluster = steadyCluster(init);
   if (busy) busyWorkload(cluster);

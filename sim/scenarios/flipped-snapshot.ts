@@ -1,7 +1,7 @@
 /**
- * A bit flips in a snapshot on a minority; in nats-io/nats-server#7556 that node led later, and what it thought to be
- * garbage was live data. Here it does not speak for its old self any more, it comes back as a new, empty member, and
- * everything that a client was told is still there.
+ * A bit flips in one node's snapshot. In nats-io/nats-server#7556 that node later became leader and
+ * deleted live data as garbage. Here it must stop acting as its old member and rejoin as a new,
+ * empty one, and no acknowledged run may be lost.
  */
 import { listStorage } from '../../src/runtime/storage/names.ts';
 import { imageReader } from '../ports/disk.ts';
@@ -23,7 +23,8 @@ export const flippedSnapshot: Scenario = {
   play(scene) {
     const workload = scene.clients();
     const [a, b, ...rest] = scene.five();
-    // Before that, the log still has all that the snapshot has, and the damage would be harmless.
+    // Wait until the log is compacted. Before that it covers the whole snapshot, and the damage
+    // would be harmless.
     const needed = (): boolean => {
       const { segments, snapshots } = listStorage(imageReader(b.disk.syncedImage()));
       return snapshots.length > 0 && (segments[0]?.sequence ?? 0) > 1;

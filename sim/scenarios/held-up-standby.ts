@@ -1,4 +1,7 @@
-/** The second of two machines is held up: a function computes, or a laptop sleeps. Nobody else is gone for that. */
+/**
+ * The standby in a cluster of two nodes is paused, as by a blocking function or a laptop suspend.
+ * It must not conclude that the leader has failed.
+ */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 
@@ -14,7 +17,7 @@ export const heldUpStandby: Scenario = {
     const key = scene.submit(modulesOf(1, { kind: 'ok', durationMs: 5000 }), { node: first });
     scene.run(3000);
     const before = first.runtime?.cell;
-    // So its timers come before anything that the network has for it.
+    // Partition the standby so that its timers fire before any network message reaches it.
     scene.isolate(second!);
     scene.run(10);
     scene.cluster.pauseNode(second!);

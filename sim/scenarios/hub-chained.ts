@@ -1,6 +1,7 @@
 /**
- * A – B – C, where A leads and A – C is broken (chained, in the OmniPaxos paper: the ends depose each other for ever). C
- * hears no leader and B does, so C is refused, and nothing moves until the link is back.
+ * The nodes form a chain A – B – C, where A leads and the link A – C is broken. In the OmniPaxos
+ * paper's "chained" case, the two ends depose each other forever. Here B still hears the leader and
+ * rejects C's PreVote, so leadership is stable.
  */
 import type { Scenario } from './scenario.ts';
 

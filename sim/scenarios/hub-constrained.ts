@@ -1,7 +1,7 @@
 /**
- * Constrained election (the OmniPaxos paper): the only node that reaches a majority lacks committed entries, and those who
- * have them reach nobody but it. Raft has no leader then, which is the price of its log rule; what must not happen is that
- * the hub leads. One more link makes a majority that can.
+ * The OmniPaxos paper's "constrained election": the only node that reaches a majority (the hub)
+ * lacks committed entries, and the nodes that have them reach only the hub. Raft's log rule then
+ * allows no leader, and the hub must not become one. Healing one more link allows an election.
  */
 import type { Scenario } from './scenario.ts';
 

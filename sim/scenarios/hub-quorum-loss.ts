@@ -1,7 +1,7 @@
 /**
- * Partial partition (Cloudflare, 2020-11-02; the OmniPaxos paper calls it quorum loss): every link breaks but those to one
- * hub. The leader still sees one follower and the followers still see the hub, so nobody is quite cut off; yet only the hub
- * has a majority.
+ * A partial partition (Cloudflare, 2020-11-02; "quorum loss" in the OmniPaxos paper): all links
+ * break except those to one hub. No node is fully cut off, but only the hub reaches a majority, so
+ * it must become leader.
  */
 import type { Scenario } from './scenario.ts';
 

@@ -1,6 +1,6 @@
 /**
- * More than a hundred modules run at the same moment on five machines, in eleven runs, and each is executed once. One module of
- * each run waits for all others of it.
+ * More than 100 modules of eleven runs execute at the same time on five nodes, each exactly once.
+ * One module of each run depends on all the others.
  */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';

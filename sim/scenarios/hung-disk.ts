@@ -1,6 +1,7 @@
 /**
- * No write of the leader comes to its end, and its heartbeats go on, so that nobody elects another one (hashicorp/raft#503,
- * #612, #683). A write that takes over a second makes it step down, and it does not lead again before the disk is well.
+ * The leader's writes hang while it keeps sending heartbeats, so no other node is elected
+ * (hashicorp/raft#503, #612, #683). Here a write that takes over a second makes the leader step
+ * down until its disk recovers.
  */
 import type { Scenario } from './scenario.ts';
 

@@ -1,4 +1,4 @@
-/** With five voters and two standbys there already, a joining node gets no log. */
+/** A cluster that already has five voters and two standbys gives a joining node no log. */
 import type { Scenario } from './scenario.ts';
 import { demandReleased, keepsLog, twoClusters } from './two-clusters.ts';
 

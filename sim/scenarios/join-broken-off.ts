@@ -1,6 +1,7 @@
 /**
- * Two clusters of one node each merge, and the merge target vanishes before the other node has its log. That node continues from
- * the log that it kept, also across power losses, and starts no effectful module that the other side may be running.
+ * Two single-node clusters merge, and the merge target disappears before the other node has its
+ * log. That node must continue from its previous log, even across power losses, and must not start
+ * an effectful module that the other side may be running.
  */
 import type { SimNode } from '../sim-node.ts';
 import { modulesOf } from '../runner/stage.ts';

@@ -1,4 +1,7 @@
-/** The second of two nodes continues all runs, as it would with the new log. */
+/**
+ * The merge target dies while the joining node's new log is still empty. That node must continue
+ * all runs, as it would with the new log.
+ */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 import { demandReleased, twoClusters } from './two-clusters.ts';

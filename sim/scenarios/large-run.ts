@@ -1,6 +1,7 @@
 /**
- * A run that is larger than the queue of a channel is submitted through a follower, and later merges into another cell. The
- * link needs longer for it than a request waits before it is sent again, and yet the run crosses the link once per purpose.
+ * A run larger than a channel's queue is submitted through a follower and later merged into another
+ * cell. Each transfer takes longer than the resend timeout, yet the run must cross the link only
+ * once for the submit and once for the merge.
  */
 import type { ModuleSpec } from '../../src/core/cell/spec/types.ts';
 import { mergeViews } from '../../src/runtime/client/views/merge-views.ts';
@@ -39,7 +40,7 @@ export const largeRun: Scenario = {
 
     scene.isolate(first);
     scene.demandTakeover(second);
-    // The cell of the second machine is the merge target, so the first one sends its run.
+    // The second node's cell is the merge target, so the first node sends its run.
     const other = scene.submit(largeModules(), { node: first });
     scene.run(5000);
     const mergedBytes = countWork(scene, first);
@@ -72,7 +73,7 @@ export const largeRun: Scenario = {
   },
 };
 
-/** Every text is different, because equal texts are encoded once. */
+/** Returns modules whose padding is all different, because equal strings are encoded once. */
 function largeModules(): ModuleSpec[] {
   return modulesOf(MODULES, { kind: 'ok', durationMs: 10 }).map((module, at) => ({
     ...module,
@@ -85,7 +86,10 @@ function largeModules(): ModuleSpec[] {
   }));
 }
 
-/** @returns a function that gives the bytes which this node has sent on the work channel since this call. */
+/**
+ * Returns a function that reports how many bytes the node has sent on the work channel since this
+ * call.
+ */
 function countWork({ cluster: { network } }: Scene, node: SimNode): () => number {
   const { onSend } = network;
   let count = 0;

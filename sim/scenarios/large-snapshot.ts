@@ -1,6 +1,7 @@
 /**
- * A follower comes back to a snapshot of more than a megabyte over a slow link, many windows of slices. Heartbeats have a stream
- * of their own, so nobody elects another leader meanwhile, and clients are served.
+ * A returning follower receives a snapshot of over a megabyte on a slow link, which takes many
+ * windows of chunks. Heartbeats use a separate stream, so no election may happen and clients must
+ * still be served.
  */
 import { bigRun } from './big-run.ts';
 import type { Scenario } from './scenario.ts';
@@ -39,10 +40,10 @@ export const largeSnapshot: Scenario = {
       'only a snapshot is on its way',
       scene.cluster.nodes,
     );
-    // A megabyte takes seven seconds from now on.
+    // At this rate a megabyte takes seven seconds.
     network.options = { ...network.options, bytesPerMs: 150 };
     scene.boot(laggard);
-    // The log keeps no tail here: a follower on such a link catches up when there is less to do.
+    // The log keeps no tail here, so the follower can catch up only after the workload stops.
     scene.run(8000);
     workload.stop();
     const there = (): boolean =>

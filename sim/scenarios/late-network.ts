@@ -1,4 +1,7 @@
-/** A machine that somebody said was off is switched on, and its network comes up later than Skein. */
+/**
+ * A node that was confirmed to be off is switched on again, and its network comes up later than
+ * Skein.
+ */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 

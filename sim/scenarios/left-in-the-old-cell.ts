@@ -1,4 +1,7 @@
-/** A machine loses its cable just as its cell moves into another one. What it executes may live on for some seconds. */
+/**
+ * A node is partitioned just as its cell merges into another. Its executions may keep running for
+ * some seconds.
+ */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 import { beginToMeet, demandOneCell, twoClusters } from './two-clusters.ts';
@@ -12,7 +15,7 @@ export const leftInTheOldCell: Scenario = {
   scenery: { nodes: 4, absent: 3, slots: 1, takeover: 'two' },
   play(scene) {
     const { junior } = twoClusters(scene);
-    // One on each machine, and two that wait for a seat.
+    // One module runs on each node, and two wait for a permit.
     const policy = { priority: 0, limits: [{ key: 'nas', max: 3 }], hedgeFactor: 0 };
     const modules = modulesOf(5, { kind: 'ok', durationMs: 30_000 }, { policy });
     const key = scene.submit(modules, { node: junior.leader });

@@ -1,4 +1,4 @@
-/** All scenarios by name. A new one is a file in this folder and a line here. */
+/** The list of all scenarios. A new scenario needs a file in this directory and a line here. */
 import { suggest } from '../../src/pipeline/text/suggest.ts';
 import { addedWhileDown } from './added-while-down.ts';
 import { appliedOnce } from './applied-once.ts';
@@ -171,7 +171,7 @@ export const scenarios: readonly Scenario[] = [
   wholeLan,
 ];
 
-/** @throws Error with one sentence for people. */
+/** @throws Error with a suggestion if there is no scenario of this name. */
 export function scenarioNamed(name: string): Scenario {
   const scenario = scenarios.find((one) => one.name === name);
   if (scenario !== undefined) return scenario;

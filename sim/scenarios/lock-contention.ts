@@ -1,7 +1,7 @@
 /**
- * Few modules, many slots, and leaders and workers that vanish in the middle: every node stands ready for the same claim. A claim
- * is the lock here. It has one holder at a time, a later holder has a higher fence, and nobody who lost it does harm. (Locks that
- * a pipeline names itself, mutex and limit, are not there yet.)
+ * Many free slots compete for a few effectful modules while leaders and workers fail. The claim
+ * acts as the lock: it has one holder at a time, each later holder has a higher fence, and a former
+ * holder does no harm. (This scenario does not use the `mutex` or `limit` keys.)
  */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';

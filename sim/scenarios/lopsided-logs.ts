@@ -1,6 +1,7 @@
 /**
- * One follower after the other is cut off for good while clients write, so that no two logs are of the same length when the power
- * fails. The three longest hold everything that was committed on a majority of each time; the shortest come back first.
+ * Followers are partitioned one after another while clients write, so the logs have different
+ * lengths when the power fails. The shortest logs come back first, yet the new leader must have
+ * every committed entry.
  */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';

@@ -1,6 +1,7 @@
 /**
- * The small file that says whose log this is was taken by a cleaner of old files. One of three voters cannot know how old
- * the log beside it is: it says nothing for its old self, and joins anew, since the others have everything.
+ * A cleanup job deletes the identity file of one of three voters. The node cannot know how old its
+ * log is, so it must not act as its old member. It rejoins as a new one, which is safe because the
+ * other voters have everything.
  */
 import { loseIdentity } from './disks.ts';
 import type { Scenario } from './scenario.ts';

@@ -1,6 +1,6 @@
 /**
- * The ordinary case: more than five workers, more than twenty jobs. Every module is executed exactly once, no node stands
- * idle, and the whole takes little longer than its layers do.
+ * The ordinary case, with seven workers and forty modules. Every module runs exactly once, every
+ * node gets work, and the run takes little longer than its critical path.
  */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
@@ -16,7 +16,7 @@ export const manyJobs: Scenario = {
   play(scene) {
     const workload = scene.idle();
     const layer = modulesOf(LAYER, { kind: 'ok', durationMs: 400 });
-    // Each needs two of the layer before.
+    // Each module depends on two modules of the previous layer.
     const modules = [0, 1, 2, 3].flatMap((depth) =>
       layer.map((module, at) => ({
         ...module,

@@ -1,6 +1,7 @@
 /**
- * Five machines, cut in two halves. The majority goes on as it was. The minority takes new runs in a cell of its own, and keeps its
- * hands off the others; healed, all is one cluster.
+ * Five nodes are partitioned three against two. The majority continues unchanged. The minority
+ * accepts new runs in its own cell and leaves the existing runs alone. After healing, the two
+ * merge.
  */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';

@@ -1,12 +1,12 @@
 /**
- * In the middle of a rolling upgrade some members ask with PreVote and some do not, some leaders step down without a majority
- * and some do not (etcd-io/etcd#8501: the group was wedged). At each step one node is cut off until its term has risen, and
- * comes back.
+ * During a rolling upgrade only some members use PreVote and CheckQuorum, which deadlocked the
+ * cluster in etcd-io/etcd#8501. At each step, one node is partitioned until its term has increased
+ * and is then reconnected.
  */
 import type { SimNode } from '../sim-node.ts';
 import type { Scenario } from './scenario.ts';
 
-/** How the version before behaves. */
+/** Mutants that make a node behave like the old version. */
 const OLD: ReadonlySet<string> = new Set(['no-prevote', 'no-check-quorum']);
 
 export const mixedSettings: Scenario = {

@@ -1,6 +1,7 @@
 /**
- * Three against two, in the middle of a run, the leader among the two. The larger side elects another one and goes on, also with
- * what the smaller side had; what was finished over there counts when they meet again, unless somebody was faster.
+ * Five nodes are partitioned three against two during a run, with the leader in the minority. The
+ * majority elects a new leader and takes over the minority's modules. After healing, a result from
+ * the minority counts unless another node finished the module first.
  */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';

@@ -1,7 +1,8 @@
 /**
- * A cluster of the first release gets this version one node after the other, while clients go on. One node goes back to what
- * it had, which works as long as another one is old. Nobody is given what it cannot read (S36); when the last one is new, the
- * log may hold more. Then a machine comes that nobody upgraded: it works, and is no member.
+ * A cluster on the first release is upgraded node by node under load. One node is downgraded again,
+ * which works while another node is still old. No node receives data that it cannot read (S36), and
+ * the feature level rises after the last upgrade. Finally an old node joins, as a worker but not as
+ * a member.
  */
 import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import type { SimNode } from '../sim-node.ts';

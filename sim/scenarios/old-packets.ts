@@ -1,6 +1,7 @@
 /**
- * Messages are doubled and overtake each other for a while, through elections and changes of members; ten minutes later every one
- * of them arrives again. Terms, indexes and the round in each message say to what they belong.
+ * Messages are duplicated and reordered during elections and membership changes, and ten minutes
+ * later all of them are delivered again. The term, index and round in each message must identify it
+ * as stale.
  */
 import type { NodeId } from '../../src/core/lib/ids.ts';
 import { decodeRaft, withNodes } from '../../src/protocol/raft-codec.ts';

@@ -1,13 +1,14 @@
 /**
- * Figure 8 of the Raft paper (logcabin/logcabin#44, canonical/raft#336). S1 leads and has an entry on two of five; S5 leads
- * without it and has another one in its place; S1 leads again and brings the old entry to a majority. That majority is worth
- * nothing before an entry of S1's new term is committed: S5 may still win and replace it.
+ * Figure 8 of the Raft paper (logcabin/logcabin#44, canonical/raft#336). S1 replicates an entry to
+ * two of five nodes. S5 becomes leader and writes a different entry at that index. S1 leads again
+ * and replicates its old entry to a majority. The entry is still not committed until an entry of
+ * S1's new term is, because S5 could win and overwrite it.
  */
 import type { SimNode } from '../sim-node.ts';
 import { bigRun } from './big-run.ts';
 import type { Scenario } from './scenario.ts';
 
-/** More than one Append carries, so that the old entries arrive before the Noop of the new term does. */
+/** More entries than fit in one Append, so that old entries arrive before the new term's Noop. */
 const ENTRIES = 8;
 
 export const oldTermCommit: Scenario = {

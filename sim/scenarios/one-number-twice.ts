@@ -1,4 +1,7 @@
-/** A leader is cut off with submits that nobody has agreed to; the others get other ones at the same places of their log. */
+/**
+ * A leader is partitioned with uncommitted submits, while the majority accepts different runs at
+ * the same log indexes.
+ */
 import { modulesOf } from '../runner/stage.ts';
 import type { SimNode } from '../sim-node.ts';
 import type { Scenario } from './scenario.ts';

@@ -1,7 +1,7 @@
 /**
- * One-way links (TigerBeetle's blog, 2023-07-06). A deaf follower hears no leader and asks for votes for ever; it is
- * refused, and nobody takes over its term. A deaf leader goes on sending heartbeats that everybody hears; it steps down since
- * nobody's answer arrives.
+ * One-way partitions (TigerBeetle's blog, 2023-07-06). A follower that cannot receive keeps
+ * requesting votes, but is rejected and disturbs no other node. A leader that cannot receive keeps
+ * sending heartbeats, and must step down because it gets no replies.
  */
 import type { Scenario } from './scenario.ts';
 

@@ -1,6 +1,7 @@
 /**
- * kill -9 of a node leaves its child processes behind. The supervisor sees the pipe close and kills them within a second;
- * the next start of the node makes sure of it before it takes any work. No orphan finishes an effectful module.
+ * A kill -9 of a node leaves its child processes behind. The supervisor sees its pipe close and
+ * kills them within a second, and the restarted node checks again before it accepts work. No orphan
+ * may finish an effectful module.
  */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';

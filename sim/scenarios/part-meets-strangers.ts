@@ -1,4 +1,7 @@
-/** A machine is cut off from its cluster and gets a cable to another one. That takes its runs in, and leaves them alone, too. */
+/**
+ * A node is partitioned from its cluster and connected to an unrelated one. That cluster imports
+ * the node's runs and, like the node, must leave them to the original cluster.
+ */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 import { demandOneCell, twoClusters } from './two-clusters.ts';

@@ -1,7 +1,8 @@
 /**
- * One node is cut off, it and two others are killed, a fourth is told to leave, all within a second and while clients write
- * (nats-io/nats-server#7545: acknowledged messages were gone). Two nodes are no majority: nothing is committed and nobody is
- * let go until the killed ones are back; then the one that wanted to leave may go.
+ * Within one second and under load, one node is partitioned, it and two others are killed, and a
+ * fourth is asked to leave. In nats-io/nats-server#7545 this lost acknowledged messages. Two nodes
+ * are not a quorum, so nothing may be committed and no member removed until the killed nodes
+ * return. Then the fourth node may leave.
  */
 import type { Scenario } from './scenario.ts';
 

@@ -1,4 +1,4 @@
-/** Plays one scenario with one seed. */
+/** Runs one scenario with one seed. */
 import type { Cluster, Violation } from '../cluster.ts';
 import { Over, type StageInit } from '../runner/stage.ts';
 import { Scene } from './scene.ts';
@@ -10,8 +10,8 @@ export interface Played {
 }
 
 /**
- * @param init its mutants are at work from the moment when the story begins: forming a healthy cluster is no part of it.
- * @param attach gets the cluster before anything happens.
+ * @param init Its mutants are enabled only after the cluster has formed.
+ * @param attach Called with the cluster before any node starts.
  */
 export function playScenario(
   scenario: Scenario,

@@ -1,7 +1,8 @@
 /**
- * A follower that has just acknowledged loses its power, and a pause elsewhere decides that the next majority is that
- * follower and one that had nothing of it (nats-io/nats-server#7567: acknowledged messages were gone). What was
- * acknowledged was synced, so the follower still has it when it is back, and it is the one that leads.
+ * A follower loses power just after acknowledging entries, and pauses force the next quorum to be
+ * that follower plus one that lacks them. In nats-io/nats-server#7567 this lost acknowledged
+ * messages. Here acknowledged entries are synced, so the follower still has them and becomes
+ * leader.
  */
 import type { SimNode } from '../sim-node.ts';
 import type { Scenario } from './scenario.ts';

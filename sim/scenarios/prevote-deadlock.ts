@@ -1,7 +1,8 @@
 /**
- * A long log with a low term against a short log with a high term: the first may be elected and is refused because of its
- * term, the second has the term and is refused because of its log (databendlabs/openraft#1796, etcd-io/etcd#8243, #8501).
- * The answer to a PreVote tells the term, and the asker takes it over. The same once more while the members change.
+ * A node with a long log and a low term is rejected for its term, and one with a short log and a
+ * high term is rejected for its log (databendlabs/openraft#1796, etcd-io/etcd#8243, #8501). Here
+ * the PreVote reply carries the term, and the candidate adopts it. The scenario is repeated during
+ * a membership change.
  */
 import type { SimNode } from '../sim-node.ts';
 import type { Scenario } from './scenario.ts';
@@ -30,11 +31,13 @@ function meet(scene: Scene, changing: boolean): void {
     .filter((member) => member !== scene.member(a))
     .map((member) => scene.nodeOf(member)) as [SimNode, SimNode];
   const d = scene.others(a, b, c)[0] as SimNode;
-  // C misses entries that B has; then the old leader gets C's vote in a new term that B never hears of.
+  // C misses entries that B has. Then the old leader gets C's vote in a new term that B never
+  // learns of.
   scene.cut(c, a, b, d);
   scene.run(300);
   scene.isolate(b);
-  // D is on the side of the old leader then, or it would be neither elected nor able to ask.
+  // During the membership change D stays connected to the old leader, which could otherwise neither
+  // campaign nor win.
   if (changing)
     scene.call(a, (replica) => replica.changeConfig(scene.members(a, b, d), scene.members(c), []));
   else scene.cut(d, a);

@@ -1,4 +1,7 @@
-/** One side of a partition gets two modules further, while the other side cancels its copy of the run. */
+/**
+ * One side of a partition completes two modules of a run, while the other side cancels its copy of
+ * the run.
+ */
 import { chain, merge, pairOf, partition, send, TWO_NODES } from './apart.ts';
 import type { Scenario } from './scenario.ts';
 

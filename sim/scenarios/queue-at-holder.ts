@@ -1,7 +1,8 @@
 /**
- * Sixteen MiB that one machine has, on a network where they take seconds. Four modules want them and that machine has two
- * slots. If the modules are short, all four are executed there, two after the other two, though another machine is idle; if
- * they are long, two of them go to the other one and bring the files. Modules without files take the idle slots meanwhile.
+ * Four modules need 16 MiB of files that one node with two slots holds, on a network where the
+ * transfer takes seconds. If the modules are short, all four run on that node although another is
+ * idle. If they are long, two run on the other node, which fetches the files. Modules without
+ * inputs use the idle slots meanwhile.
  */
 import type { ModuleSpec } from '../../src/core/cell/spec/types.ts';
 import { LARGE_OUTPUT } from '../workload/files.ts';
@@ -23,7 +24,10 @@ function named(
   return { ...module!, requires: { ...module!.requires, labels: [label] } };
 }
 
-/** One that leaves all files, on the holder; and those that take them. @param maker its name is in the files: others leave other files. */
+/**
+ * Returns a producer that runs on the holder, followed by the consumers of its files.
+ * @param maker The producer's name, which determines the files' content.
+ */
 function graph(maker: string, takers: readonly ModuleSpec[]): ModuleSpec[] {
   const make = named(maker, 50, 'holder', {
     files: { inputs: [], outputs: FILES.map((name) => ({ name, pattern: name })) },
@@ -35,7 +39,7 @@ function graph(maker: string, takers: readonly ModuleSpec[]): ModuleSpec[] {
   ];
 }
 
-/** How many modules whose name begins so each machine executed. */
+/** Counts the node's executions of modules whose name starts with `begin`. */
 function countOn(scene: Scene, key: string, node: SimNode, begin = 'take'): number {
   return scene.executionsOf(key).filter((one) => one.node === node.id && one.name.startsWith(begin))
     .length;
@@ -54,14 +58,15 @@ export const queueAtHolder: Scenario = {
   play(scene) {
     const workload = scene.idle();
     const [holder, other] = scene.cluster.nodes.slice(3) as [SimNode, SimNode];
-    // Files here are zeros, which would be compressed to nothing: this story is about how long files take.
+    // The files are mostly padding and would compress to nothing, but this scenario depends on
+    // transfer times.
     for (const node of [holder, other]) node.compresses = false;
     holder.capabilities = { labels: { holder: '', worker: '' } };
     other.capabilities = { labels: { other: '', worker: '' } };
     scene.boot(holder);
     scene.boot(other);
     scene.run(3000);
-    // The other machine learns what the network gives.
+    // This first run lets the other node measure the network's bandwidth.
     scene.demandSuccess(scene.submit(graph('first', [named('look', 10, 'other')])), 60_000);
     const measured = other.runtime?.blobs.receiveBytesPerSecond ?? 0;
     scene.demand(

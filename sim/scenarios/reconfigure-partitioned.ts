@@ -1,7 +1,8 @@
 /**
- * The members are changed in the middle of a partition, on both sides, while clients write on both (aphyr on RethinkDB 2.2.3,
- * redisraft#17, #28: acknowledged writes gone, two leaders). Only the side with majorities of both the old and the new voters
- * gets its change through, and what it said stays true when the sides meet again.
+ * Both sides of a partition change the membership while clients write to both. Elsewhere this
+ * caused lost writes and two leaders (aphyr on RethinkDB 2.2.3; redisraft#17, #28). Only the side
+ * with majorities of both the old and the new voters may commit its change, and its writes must
+ * survive the healing.
  */
 import type { Scenario } from './scenario.ts';
 
@@ -16,7 +17,8 @@ export const reconfigurePartitioned: Scenario = {
     for (let round = 0; round < 3; round += 1) {
       const [a, b, c, d, e] = scene.five();
       scene.split([a, b]);
-      // Two of the three that it wants are on the other side, and so are three of the five that there are.
+      // The minority proposes three voters. It holds two of those, but only two of the five current
+      // ones.
       scene.call(a, (replica) =>
         replica.changeConfig(scene.members(a, b, c), scene.members(d, e), []),
       );

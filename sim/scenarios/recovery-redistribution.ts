@@ -1,6 +1,6 @@
 /**
- * A worker dies with modules under way and comes back while much is still to be done. What it had is given to others, and what
- * is left is shared by all, the one that came back included; nothing ends twice.
+ * A worker dies with modules in progress and returns while much work remains. Its modules move to
+ * other nodes, it gets a share of the remaining work, and no module finishes twice.
  */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';

@@ -1,7 +1,8 @@
 /**
- * A removed node is wiped and comes again under its old id; it gets the log from the beginning, in which the first
- * configurations name it as voter, in the very first one as the only one (databendlabs/openraft#2002, redisraft#2: it formed a
- * quorum of its own). It is cut off in the middle of that. Its new disk is a new member, which those configurations do not name.
+ * A removed node is wiped and rejoins under its old ID. It receives the log from the start, whose
+ * first configuration names it as the only voter, and is partitioned halfway through. In
+ * databendlabs/openraft#2002 and redisraft#2 such a node formed its own quorum. Here its new disk
+ * is a new member, which those configurations do not name.
  */
 import { bigRun } from './big-run.ts';
 import { wipe } from './disks.ts';
@@ -17,7 +18,7 @@ export const removedReturns: Scenario = {
     const workload = scene.clients();
     const genesis = scene.replica(scene.newLeader()).raft.entry(1)?.config?.voters[0];
     const founder = scene.nodeOf(genesis!);
-    // What follows the first configurations is more than one message carries.
+    // Make the log after the first configurations larger than one message.
     for (let i = 0; i < 12; i += 1) scene.submit(bigRun());
     scene.run(1000);
     const left = scene.leave(founder);

@@ -1,6 +1,6 @@
 /**
- * A run ends while its node is alone. A second node joins and the first is lost for good; then a
- * third joins and the second is lost. The artifacts, logs and code of the run survive both.
+ * A run ends while its node is alone. A second node joins and the first is lost permanently; then a
+ * third joins and the second is lost. The run's artifacts, logs and code must survive both losses.
  */
 import { bring, bundledRun } from '../workload/bundles.ts';
 import { demandRepair } from '../checkers/repair.ts';

@@ -1,4 +1,7 @@
-/** A machine that was the second of two is switched on when three others have come in its place, and its network comes late. */
+/**
+ * The standby of a two-node cluster is switched on again after three other nodes have replaced it,
+ * and its network comes up late.
+ */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 

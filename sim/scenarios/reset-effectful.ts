@@ -1,7 +1,7 @@
 /**
- * The connection to a worker breaks and the worker lives. A break of a second costs nothing: it says what it still executes
- * and keeps it. When it stays away, its effectful modules are given to others only after the deadline at which its
- * supervisor has killed them, though the dead connection was noticed long before.
+ * The connection to a live worker breaks. After a one-second break the worker reports its
+ * executions and keeps them. After a longer one, its effectful modules are reassigned only once its
+ * fence deadline has killed them, although the dead connection was detected long before.
  */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';

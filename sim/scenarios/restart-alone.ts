@@ -1,7 +1,8 @@
 /**
- * Old configuration entries are read again at a restart and leave the size of the cluster at 1: a second leader
- * (nats-io/nats-server#7850). All nodes lose power and come back cut off from each other, with logs and snapshots that hold
- * every configuration since the first one of a single voter.
+ * In nats-io/nats-server#7850, replaying old configuration entries at a restart set the cluster
+ * size to 1 and produced a second leader. Here all nodes lose power and restart partitioned from
+ * each other, with logs and snapshots that cover every configuration since the first single-voter
+ * one.
  */
 import type { Scenario } from './scenario.ts';
 

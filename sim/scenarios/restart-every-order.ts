@@ -1,6 +1,7 @@
 /**
- * Everybody goes down at once, killed or without power, and comes back in each of the six orders. Two of three are enough to go
- * on; the third is no obstacle when it comes, even if it was the one with the longest log.
+ * All three nodes are killed or lose power at once, and restart in each of the six possible orders.
+ * Two nodes suffice to continue, and the third does no harm when it returns, even if it had the
+ * longest log.
  */
 import type { SimNode } from '../sim-node.ts';
 import type { Scenario } from './scenario.ts';

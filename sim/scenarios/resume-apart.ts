@@ -1,4 +1,7 @@
-/** The queue and a run are paused and a node is drained. One side of a partition then ends all three. */
+/**
+ * The queue and a run are paused and a node is drained. One side of a partition then undoes all
+ * three.
+ */
 import { flagWriteId } from '../checkers/tables.ts';
 import type { SimNode } from '../sim-node.ts';
 import { chain, merge, pairOf, partition, send, TWO_NODES } from './apart.ts';

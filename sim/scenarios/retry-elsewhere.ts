@@ -1,7 +1,8 @@
 /**
- * A connection dies after the commit and before the answer, the client asks again at a node that the next leader serves: lost,
- * doubled, or answered with another run (redisraft#52, chapter 6 of the thesis). The request key finds the first run; what
- * clients were told has one order (S23).
+ * The leader dies after committing a submit but before replying, and the client retries on another
+ * node. Elsewhere such requests were lost, duplicated or given the wrong reply (redisraft#52;
+ * chapter 6 of the Raft thesis). Here the request key finds the first run, and the replies must be
+ * linearizable (S23).
  */
 import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import { checkHistory } from '../history/check-history.ts';

@@ -1,4 +1,4 @@
-/** A new cluster has never had a run, but its queue is paused when it meets an older one. */
+/** A new cluster that has never had a run, but whose queue is paused, meets an older cluster. */
 import { flagWriteId } from '../checkers/tables.ts';
 import { chain, merge, pairOf, send, TWO_NODES } from './apart.ts';
 import type { Scenario } from './scenario.ts';

@@ -1,20 +1,25 @@
-/** What a scenario is. */
 import type { Invariant } from '../checkers/checker.ts';
 import type { Scenery } from '../runner/stage.ts';
 import type { Scene } from './scene.ts';
 
 /**
- * A story that went wrong somewhere, told to a healthy cluster, which must come out of it well. All checkers look on; what
- * this story is about is demanded beside them.
+ * A scripted failure, often taken from another system's bug report, that a healthy cluster must
+ * survive. All checkers run, and the script adds its own assertions.
  */
 export interface Scenario {
-  /** As its file is called. */
+  /** The scenario's name, which matches its file name. */
   readonly name: string;
-  /** Row of the table in PROTOCOL §10; `work 1` … for what a flock of workers must be able to do; `near` for its relatives. */
+  /**
+   * Row in docs/internals/scenarios.md: a number for a known failure, `work N` for a basic
+   * scheduling requirement, or `near` for a related case.
+   */
   readonly number: string;
-  /** One line for the list. */
+  /** One-line description for `--list`. */
   readonly tells: string;
-  /** Why it can fail: rules that, switched off when the story begins, make it fail with one of these; or an argument. */
+  /**
+   * Evidence that the scenario can fail: mutants that make it violate one of these invariants, or a
+   * written argument.
+   */
   readonly proof:
     | { readonly mutants: readonly string[]; readonly invariants: readonly Invariant[] }
     | { readonly argument: string };

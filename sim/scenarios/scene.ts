@@ -1,4 +1,4 @@
-/** The stage of a scenario: more words than a drill needs, and demands of its own. */
+/** The test bed for scenarios. It extends `Stage` with more helpers and with assertions. */
 import { findRun } from '../../src/core/cell/state/accessors.ts';
 import type { MemberId, RunId } from '../../src/core/lib/ids.ts';
 import { isRunFinal, type RunRecord } from '../../src/core/cell/state/state.ts';
@@ -11,7 +11,7 @@ import type { SimNode } from '../sim-node.ts';
 import { Over, Stage } from '../runner/stage.ts';
 import { CURIOSITY, Workload } from '../workload/workload.ts';
 
-/** Small runs of all kinds, looked at and cancelled now and then. */
+/** The workload of `clients()`: small runs of all kinds, with occasional reads and cancels. */
 const CLIENTS = {
   submitEveryMs: 300,
   cancelRate: 0.05,
@@ -23,15 +23,22 @@ const CLIENTS = {
 const BOOT_MS = 100;
 
 export class Scene extends Stage {
-  // ── Demands ──────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Assertions ─────────────────────────────────────────────────────────────────────────────────
 
-  /** @param invariant that it breaks; decides about the exit code of the command. @param message what is wrong. */
+  /**
+   * Asserts that `holds` is true.
+   * @param invariant The invariant to report, which determines the exit code.
+   * @param message Describes the failure.
+   */
   demand(invariant: Invariant, holds: boolean, message: string | (() => string)): void {
     if (!holds) this.cluster.report(invariant, typeof message === 'string' ? message : message());
     if (this.cluster.violation !== undefined) throw new Over();
   }
 
-  /** Waits for what must come. @param message what is wrong when it does not. */
+  /**
+   * Asserts that `done` becomes true within `ms`.
+   * @param message Describes the failure.
+   */
   demandWithin(
     invariant: Invariant,
     ms: number,
@@ -42,7 +49,7 @@ export class Scene extends Stage {
     this.demand(invariant, came, message);
   }
 
-  /** Waits for so long, and all that time this must not happen. */
+  /** Runs for `ms` and asserts that `happens` never becomes true. */
   demandNever(
     invariant: Invariant,
     ms: number,
@@ -53,15 +60,19 @@ export class Scene extends Stage {
     this.demand(invariant, !came, message);
   }
 
-  /** What the story waits for must come: with all rules in force, nothing that it waits for can fail to. */
+  /**
+   * Reports a stuck script as a violation, since every awaited condition must occur when no rule is
+   * disabled.
+   */
   protected override stuck(what: string): never {
     this.cluster.report('L1', what);
     throw new Over();
   }
 
   /**
-   * The end of most stories. Those that are not broken for ever make progress and reach the same state, every run has
-   * ended, nothing that a client was told is missing, and there is an order in which all of it makes sense.
+   * The final checks of most scenarios: all nodes except the `broken` ones make progress and reach
+   * the same state, every run has ended, no acknowledged run is lost, and the client history is
+   * linearizable.
    */
   demandAllIsWell(workload: Workload, broken: ReadonlyMap<SimNode, Broken> = new Map()): void {
     this.demandProgress(broken, workload);
@@ -82,7 +93,7 @@ export class Scene extends Stage {
     );
   }
 
-  /** From now on this member says nothing to the others' questions: no vote, no acknowledgement. */
+  /** Asserts that from now on this member sends no votes and no acknowledgements. */
   demandSilence(member: MemberId, why: string): void {
     this.cluster.checkers.watch({
       raftSent: (node, { from, message }) => {
@@ -95,9 +106,9 @@ export class Scene extends Stage {
     });
   }
 
-  // ── Cast ─────────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Nodes ──────────────────────────────────────────────────────────────────────────────────────
 
-  /** Leads and has its majority; waits for one. */
+  /** Waits for a leader that is in contact with a quorum, and returns it. */
   newLeader(among: readonly SimNode[] = this.cluster.nodes): SimNode {
     const leads = (): SimNode | undefined => {
       const node = this.cluster.leader(among);
@@ -112,12 +123,12 @@ export class Scene extends Stage {
     return leads() as SimNode;
   }
 
-  /** The voters of a cell of three, the leader first. */
+  /** Returns the voters of a three-voter cell, leader first. */
   three(): readonly [SimNode, SimNode, SimNode] {
     return this.#voters() as unknown as readonly [SimNode, SimNode, SimNode];
   }
 
-  /** The voters of a cell of five, the leader first. */
+  /** Returns the voters of a five-voter cell, leader first. */
   five(): readonly [SimNode, SimNode, SimNode, SimNode, SimNode] {
     return this.#voters() as unknown as readonly [SimNode, SimNode, SimNode, SimNode, SimNode];
   }
@@ -134,7 +145,10 @@ export class Scene extends Stage {
     return nodes.map((node) => this.member(node));
   }
 
-  /** Clients that submit, cancel, repeat and read at all nodes; what they are told is checked at the end (S23). */
+  /**
+   * Starts clients that submit, cancel, retry and read on all nodes. Their history is checked at
+   * the end (S23).
+   */
   clients(): Workload {
     const workload = new Workload(this.cluster, CLIENTS, this.cluster.random.fork('clients'));
     workload.start();
@@ -142,21 +156,24 @@ export class Scene extends Stage {
     return workload;
   }
 
-  // ── Runs ─────────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Runs ───────────────────────────────────────────────────────────────────────────────────────
 
-  /** The run of this request, as a node that holds the log has it. */
+  /** Returns the run of this request key from the given node's replica. */
   runOf(key: string, node: SimNode = this.leader): RunRecord | undefined {
     const runId = this.runIdOf(key);
     const state = node.replica?.state;
     return runId === undefined || state === undefined ? undefined : findRun(state, runId);
   }
 
-  /** As the client was told. */
+  /** Returns the run ID that the client received for this request key. */
   runIdOf(key: string): RunId | undefined {
     return this.cluster.checkers.requests.promised.get(key);
   }
 
-  /** Follows the run of this request at a node, from its present state on. @returns whether its end was told, to be asked later. */
+  /**
+   * Follows a run's events on a node from its current state.
+   * @returns A function that reports whether the success event has arrived.
+   */
   follow(key: string, node: SimNode): () => boolean {
     const { process, runtime } = node.incarnation!;
     const { runId, number } = this.runOf(key, node)!;
@@ -169,7 +186,7 @@ export class Scene extends Stage {
     return () => hasEnded;
   }
 
-  /** The second of two machines goes on without the first one. */
+  /** Asserts that this node takes over and leads its own cell. */
   demandTakeover(second: SimNode): void {
     this.demandWithin(
       'L3',
@@ -179,7 +196,7 @@ export class Scene extends Stage {
     );
   }
 
-  /** @returns the run, which has succeeded. */
+  /** Asserts that the run succeeds within `withinMs`, and returns it. */
   demandSuccess(key: string, withinMs: number): RunRecord {
     const run = (): RunRecord | undefined => {
       const leader = this.cluster.leader();
@@ -197,7 +214,7 @@ export class Scene extends Stage {
     return run() as RunRecord;
   }
 
-  /** Every execution of this request's run so far, in the order of their beginning. */
+  /** Returns all executions of this request's run so far, ordered by start time. */
   executionsOf(key: string): ExecutionRecord[] {
     const runId = this.runIdOf(key);
     return [...this.cluster.ledger.records()]
@@ -205,14 +222,14 @@ export class Scene extends Stage {
       .toSorted((a, b) => a.startedAt - b.startedAt);
   }
 
-  // ── Trouble ──────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Faults ─────────────────────────────────────────────────────────────────────────────────────
 
   healAll(): void {
     this.cluster.line('world', 'healed: everything');
     this.cluster.network.healAll();
   }
 
-  /** No path between any of these and any of those. */
+  /** Partitions `these` from `those` in both directions. */
   split(these: readonly SimNode[], those: readonly SimNode[] = this.others(...these)): void {
     for (const node of these) this.cut(node, ...those);
   }
@@ -221,13 +238,16 @@ export class Scene extends Stage {
     for (const node of nodes) this.crash(node, 'power');
   }
 
-  /** As SIGTERM, twice. @returns whether it has gone, to be asked later. */
+  /**
+   * Stops a node at once, like a second SIGTERM.
+   * @returns A function that reports whether it has exited.
+   */
   leave(node: SimNode): () => boolean {
     this.cluster.leaveNode(node, true);
     return () => node.state === 'down';
   }
 
-  /** One after the other, a moment apart. */
+  /** Starts the stopped nodes one after another, with short random delays. */
   bootAll(nodes: readonly SimNode[] = this.cluster.nodes, apartMs = BOOT_MS): void {
     for (const node of nodes) {
       if (node.state !== 'down') continue;

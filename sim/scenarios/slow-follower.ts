@@ -1,6 +1,7 @@
 /**
- * A follower whose disk takes seconds for each write keeps its connection and answers late, so the leader may not give it up; what
- * it is sent and has not answered stays within the window (S26), and when its disk is well it catches up.
+ * A follower whose disk takes seconds per write stays connected and replies late, so the leader
+ * keeps replicating to it. Its unacknowledged entries must stay within the window (S26), and it
+ * must catch up when its disk recovers.
  */
 import type { Scenario } from './scenario.ts';
 

@@ -1,12 +1,13 @@
 /**
- * A burst of big submits over links of eight megabits a second. Whatever the leader has under way to its followers stands
- * between them and its heartbeats: with windows of megabytes the followers elected another leader before the first answer,
- * which did the same with the same entries, for ever. So the window follows the answers.
+ * A burst of large submits crosses links of 8 Mbit/s. Entries in flight delay the leader's
+ * heartbeats. With a fixed window of megabytes, the followers would elect a new leader before the
+ * first reply, which would then repeat the cycle forever. The window therefore adapts to the
+ * replies.
  */
 import { bigRun } from './big-run.ts';
 import type { Scenario } from './scenario.ts';
 
-/** 180 KB each. */
+/** Number of runs in the burst, about 180 KB each. */
 const RUNS = 15;
 
 export const slowLink: Scenario = {

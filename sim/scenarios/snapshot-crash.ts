@@ -1,7 +1,7 @@
 /**
- * A follower gets a snapshot and loses its power between the file and the log that has to begin anew; slices of an older one
- * arrive doubled and late (redisraft#43, #44, #60, #654). What it comes back with is one of the two, whole, and what it had
- * acknowledged.
+ * A follower loses power between storing a snapshot and resetting its log, while chunks of an older
+ * snapshot arrive late and duplicated (redisraft#43, #44, #60, #654). It must restart with one
+ * complete snapshot and with everything that it acknowledged.
  */
 import type { Scenario } from './scenario.ts';
 

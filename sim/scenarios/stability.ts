@@ -1,4 +1,4 @@
-/** What must not happen: elections in a quiet cluster (L8), or because one link breaks (L10). */
+/** Counts unwanted elections in a quiet cluster (L8) and after a single link breaks (L10). */
 import type { NodeId } from '../../src/core/lib/ids.ts';
 import { bothWays, type Path } from '../faults/partitions.ts';
 import { leaderOf, steadyCluster, type SteadyInit } from './steady.ts';
@@ -9,12 +9,15 @@ export interface Changes {
   readonly terms: number;
 }
 
-/** Lets a healthy cluster be for so long. @returns what changed meanwhile. */
+/** Runs a healthy, idle cluster for `ms` and returns the changes that occurred. */
 export function quietChanges(init: SteadyInit, ms: number): Changes {
   return changesDuring(init, [], ms);
 }
 
-/** Breaks one link of a healthy cluster. @param pick which one, given the leader first and then its followers. */
+/**
+ * Breaks one link of a healthy cluster and returns the changes that occurred.
+ * @param pick Selects the link from the node IDs, leader first.
+ */
 export function brokenLinkChanges(
   init: SteadyInit,
   pick: (ids: readonly NodeId[]) => readonly Path[],
@@ -44,7 +47,10 @@ function changesDuring(init: SteadyInit, cuts: readonly Path[], ms: number): Cha
   };
 }
 
-/** Every link of five nodes, broken one way, the other way and both ways; the leader is the first of `ids`. */
+/**
+ * Returns each kind of single-link failure (leader to follower, follower to follower) in each
+ * direction and in both. The leader is the first of `ids`.
+ */
 export function singleLinks(): {
   readonly name: string;
   readonly pick: (ids: readonly NodeId[]) => readonly Path[];

@@ -1,7 +1,7 @@
 /**
- * What was done is kept, and only what is lost is done again. The machines that have a file in the middle of a pipeline lose
- * power and their disks: the module that made it runs once more, in its next generation, and nothing else does. What the run
- * gives is on two machines when it ends, so the loss of the one that made it costs nothing.
+ * Only lost work is redone. The nodes that hold an intermediate file lose power and their disks, so
+ * its producer runs again in a new generation, and no other module does. The final artifact is on
+ * two nodes when the run ends, so losing its producer costs nothing.
  */
 import type { ModuleFiles } from '../../src/core/cell/spec/types.ts';
 import type { Cid } from '../../src/core/lib/ids.ts';

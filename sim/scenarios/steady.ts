@@ -1,4 +1,4 @@
-/** A formed, healthy cluster to try something on: the start of every scenario. */
+/** Creates formed, healthy clusters for measurements and experiments. */
 import { timingProfiles, type ProfileName } from '../../src/options/timing.ts';
 import { Cluster } from '../cluster.ts';
 import { FORMATION_MS, isFormed } from '../runner/formation.ts';
@@ -16,7 +16,7 @@ export interface SteadyInit {
   readonly mutants?: ReadonlySet<string>;
 }
 
-/** All nodes in one cell, the voters at their target, nothing moving. */
+/** Returns a cluster whose nodes form one idle cell with all its voters. */
 export function steadyCluster({
   seed,
   nodes = 5,
@@ -44,7 +44,7 @@ export function steadyCluster({
   return cluster;
 }
 
-/** Many short modules, so that there is always one to claim. */
+/** Starts a workload of many short modules, so that one is always ready to be claimed. */
 export function busyWorkload(cluster: Cluster): Workload {
   const mix = {
     submitEveryMs: 50,

@@ -1,7 +1,7 @@
 /**
- * The monotonic clock stands still while a machine sleeps, so every lease looks valid when it wakes (Jepsen on etcd 3.4.3,
- * TigerBeetle's src/time.zig). A worker must not finish an effectful module that another node has begun again, a leader must
- * not plan.
+ * The monotonic clock stops while a machine is suspended, so every lease looks valid when it wakes
+ * (Jepsen on etcd 3.4.3, TigerBeetle's src/time.zig). A woken worker must not finish an effectful
+ * module that another node has restarted, and a woken leader must not plan.
  */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
@@ -48,7 +48,8 @@ export const suspendedLaptop: Scenario = {
     scene.newLeader(scene.others(leader));
     scene.run(3000);
     scene.cluster.resumeNode(leader);
-    // It compares its clocks every 100 ms; what it may propose until then cannot be committed.
+    // A node checks for a suspend every 100 ms. Anything that it proposes before that cannot be
+    // committed.
     scene.run(150);
     const plans = (): boolean =>
       scene.replica(leader).raft.term === term && scene.replica(leader).mayPlan();

@@ -1,4 +1,7 @@
-/** The table of docs/internals/scenarios.md, made from the stories themselves, so that it cannot go stale. */
+/**
+ * Generates the scenario table in docs/internals/scenarios.md from the scenarios, so that it cannot
+ * go stale.
+ */
 import { scenarios } from './list.ts';
 
 const BEGIN = '<!-- scenarios: made by `npm run sim -- --list=table` -->';
@@ -19,7 +22,7 @@ export function scenarioTable(): string {
   return lines.join('\n');
 }
 
-/** @returns the page with the table of now in the place of the one it has; undefined if it has none. */
+/** Returns the page with its table regenerated, or undefined if it has no table. */
 export function withScenarioTable(page: string): string | undefined {
   const [from, to] = [page.indexOf(BEGIN), page.indexOf(END)];
   return from < 0 || to < from

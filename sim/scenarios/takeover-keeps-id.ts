@@ -1,4 +1,4 @@
-/** Both of two nodes lose power in the middle of a run, and only the standby comes back. */
+/** Both nodes of a cluster lose power during a run, and only the standby comes back. */
 import { chain, pairOf, TWO_NODES } from './apart.ts';
 import type { Scenario } from './scenario.ts';
 

@@ -1,4 +1,7 @@
-/** The switch between three machines fails, and each goes on with all runs. A store that sees two of them can tell them apart. */
+/**
+ * The switch between three nodes fails, and each node continues all runs. Their fences must differ,
+ * so that an external store can distinguish the executions.
+ */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 import { demandOneCell } from './two-clusters.ts';

@@ -1,24 +1,30 @@
-/** What a quiet cluster costs the network (PROTOCOL §8): exact for a seed, so that a test can pin it. */
+/**
+ * Measures the network traffic of an idle cluster (see docs/internals/raft.md). The result is exact
+ * for a seed, so tests can pin it.
+ */
 import type { Channel } from '../../src/ports/transport.ts';
 import { steadyCluster, type SteadyInit } from './steady.ts';
 
-/** One round of beacons of 300 nodes: then everybody has been told of everybody. */
+/** One round of beacons in a cluster of 300 nodes, after which every node knows all others. */
 const SETTLE_MS = 12_000;
 const COUNTED_MS = 24_000;
 
 export interface Traffic {
   readonly nodes: number;
-  /** Sent per node and second, on average over all nodes. */
+  /** Messages and bytes sent per second, averaged over all nodes. */
   readonly messages: number;
   readonly bytes: number;
-  /** Sent per second by the node that sends most: the leader. */
+  /** Messages and bytes sent per second by the busiest node, which is the leader. */
   readonly leaderMessages: number;
   readonly leaderBytes: number;
-  /** Messages per second in the whole cluster; `gossip`: beacons, each hop and each duplicate. */
+  /**
+   * Messages per second on each channel in the whole cluster. `gossip` counts every hop and
+   * duplicate of a beacon.
+   */
   readonly channels: Readonly<Partial<Record<Channel | 'gossip', number>>>;
 }
 
-/** Counts what a healthy cluster without work sends, over two rounds of beacons of 300 nodes. */
+/** Measures the traffic of a healthy, idle cluster over two beacon rounds of a 300-node cluster. */
 export function quietTraffic(init: SteadyInit & { readonly nodes: number }): Traffic {
   const { nodes } = init;
   const cluster = steadyCluster(init);

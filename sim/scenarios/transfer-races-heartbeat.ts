@@ -1,6 +1,7 @@
 /**
- * The word that hands over and the last heartbeats of the old leader pass each other (canonical/raft#203). Whoever got the
- * heartbeat last still hears a leader and must vote nevertheless, since the old leader wants it so; one hand-over costs one term.
+ * A leadership transfer races with the old leader's last heartbeats (canonical/raft#203). A
+ * follower that has just received a heartbeat must still vote, because the leader requested the
+ * transfer. Each transfer must take exactly one term.
  */
 import type { Scenario } from './scenario.ts';
 

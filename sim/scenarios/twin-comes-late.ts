@@ -1,6 +1,6 @@
 /**
- * Two clusters have accepted one request. They meet while a machine of one is cut off; the twin is cancelled, and removed. Then that
- * machine comes, with the twin as it was before.
+ * Two clusters accept the same request and merge while one node is partitioned. The duplicate run
+ * is cancelled and then removed. Finally that node returns with the duplicate in its old state.
  */
 import { findRun } from '../../src/core/cell/state/accessors.ts';
 import { modulesOf } from '../runner/stage.ts';

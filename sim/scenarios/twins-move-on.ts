@@ -1,4 +1,7 @@
-/** Two machines have accepted one request and become one cluster, which then moves into a third one with both runs. */
+/**
+ * Two nodes accept the same request and merge. The merged cell then merges into a third one with
+ * both runs.
+ */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 import { demandOneCell } from './two-clusters.ts';

@@ -1,6 +1,6 @@
 /**
- * The cable between two machines is pulled, and both go on. What only one may execute is never executed by both; afterwards they
- * are one cluster, and what both did is there once.
+ * Two nodes are partitioned and both continue. An exclusive module must never run on both. After
+ * healing they merge, and each run appears once.
  */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
@@ -14,7 +14,7 @@ export const twoApart: Scenario = {
   play(scene) {
     const first = scene.newLeader();
     const [second] = scene.others(first) as [typeof first];
-    // The first machine takes them one after the other, in an order that the second one does not know.
+    // The first node runs these one after another, in an order that the second node does not know.
     const only = modulesOf(8, { kind: 'ok', durationMs: 15_000 }, { effectful: true });
     const keys = [
       scene.submit(only, { node: first }),

@@ -1,4 +1,4 @@
-/** Where stories of clusters that meet begin. */
+/** Helpers for the scenarios in which two separate clusters merge. */
 import { PREVIOUS_FILE } from '../../src/runtime/storage/names.ts';
 import type { SimNode } from '../sim-node.ts';
 import { modulesOf } from '../runner/stage.ts';
@@ -9,7 +9,10 @@ export interface Side {
   readonly leader: SimNode;
 }
 
-/** The machines that were absent become a cluster of their own behind a cut; both have had a run. */
+/**
+ * Starts the absent nodes as a second cluster behind a partition, and submits a run to each
+ * cluster.
+ */
 export function twoClusters(scene: Scene): { readonly senior: Side; readonly junior: Side } {
   const here = scene.cluster.up();
   const there = scene.others(...here);
@@ -23,7 +26,7 @@ export function twoClusters(scene: Scene): { readonly senior: Side; readonly jun
   return { senior, junior };
 }
 
-/** Plugs in the cable, and waits until the junior cell has stopped beginning anything. */
+/** Heals the partition and waits until the merge source has stopped starting work. */
 export function beginToMeet(scene: Scene, { leader }: Side): void {
   scene.healAll();
   const isMoving = (): boolean => (leader.replica?.state.kin.movingTo ?? '') !== '';

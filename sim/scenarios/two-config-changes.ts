@@ -1,7 +1,8 @@
 /**
- * A leader that is being cut off appends a change of members, its successor appends another one, and the first leader
- * returns (the erratum to the thesis, databendlabs/openraft#2051). The successor may not begin before the Noop of its own
- * term is committed; then the majorities of the two changes would not have to meet. What the old leader appended is gone.
+ * A leader that is being partitioned appends a membership change, its successor appends another,
+ * and the first leader returns (erratum to the Raft thesis; databendlabs/openraft#2051). The
+ * successor must commit its Noop first, or the quorums of the two changes might not intersect. The
+ * old leader's change must be discarded.
  */
 import type { SimNode } from '../sim-node.ts';
 import type { Scenario } from './scenario.ts';
@@ -26,7 +27,7 @@ export const twoConfigChanges: Scenario = {
     const elected = (): SimNode | undefined =>
       [c, d, e].find((node) => scene.replica(node).raft.role === 'leader');
     scene.until('a leader of the majority', () => elected() !== undefined, 20_000, 0.02);
-    // Refused: the Noop of this term is not committed yet.
+    // This change is rejected, because the Noop of the new term is not committed yet.
     scene.call(elected()!, (replica) =>
       replica.changeConfig(scene.members(c, d, e), scene.members(a, b), []),
     );

@@ -1,7 +1,8 @@
 /**
- * Two voters are to be replaced by two standbys, and these are gone for ever while the change is joint
- * (tikv/raft-rs#192); both majorities are still there, so it ends, and the dead ones are replaced. Then a leader takes itself
- * out of the configuration while it is cut off with a minority (scylladb/scylladb#10618, nats-io/nats-server#7600).
+ * Two standbys that are replacing two voters die permanently during the joint configuration
+ * (tikv/raft-rs#192). Both majorities still exist, so the change must complete and the dead nodes
+ * be replaced. Then a leader removes itself from the configuration while partitioned with a
+ * minority (scylladb/scylladb#10618, nats-io/nats-server#7600).
  */
 import type { Scenario } from './scenario.ts';
 

@@ -1,7 +1,7 @@
 /**
- * {A, B, C} grows to five while B is cut off; A and C die as soon as D knows (thesis 4.2.2). B has never heard of D, and its
- * own configuration does not name it, but without B's vote D has no majority: membership is judged by the candidate's log,
- * not by the voter's.
+ * The cell {A, B, C} grows to five voters while B is partitioned, and then A and C die (Raft thesis
+ * 4.2.2). B's configuration does not include the new node D, but D needs B's vote. Membership is
+ * therefore decided by the candidate's log, not by the voter's.
  */
 import type { SimNode } from '../sim-node.ts';
 import type { Scenario } from './scenario.ts';

@@ -1,14 +1,17 @@
 /**
- * As many machines as a LAN has, started at the same moment: they become one cell, all of them work, and what each one says and
- * hears does not grow with their number. Then the leader dies, and at last the power goes: whoever is back first founds
- * nothing new.
+ * A hundred nodes start at once. They must form one cell, all get work, and keep per-node traffic
+ * bounded. Then the leader dies, and finally all nodes lose power. The first node to return must
+ * not bootstrap a new cell.
  */
 import type { SimNode } from '../sim-node.ts';
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 
 const QUIET_MS = 4000;
-/** 25 beacons a second, each passed on to six, and what there is besides; the leader answers everybody every second. */
+/**
+ * Allows for 25 beacons per second, each forwarded to six peers, plus other traffic. Only the
+ * leader also replies to every node each second.
+ */
 const MESSAGES_PER_SECOND_MAX = 200;
 
 export const wholeLan: Scenario = {

@@ -1,6 +1,7 @@
 /**
- * A voter loses its disk and comes back under its old name (nats-io/nats-server#7038, KIP-853): with its vote a candidate
- * that lacks committed entries becomes leader. A member is a node and its disk, so a blank disk is nobody's voter.
+ * A voter loses its disk and returns under its old name. In nats-io/nats-server#7038 and KIP-853,
+ * its vote elected a candidate that lacked committed entries. Here a member is a node together with
+ * its disk, so an empty disk has no vote.
  */
 import { wipe } from './disks.ts';
 import type { Scenario } from './scenario.ts';

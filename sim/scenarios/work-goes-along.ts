@@ -1,13 +1,14 @@
 /**
- * The cable between two machines is pulled and plugged in again. The one that led gives way to the other one, in the middle of
- * a deployment and of a run that it took alone: neither begins again, and whoever follows there is told the end.
+ * Two nodes are partitioned and healed. The old leader merges into the other node's cell while it
+ * runs a deployment and a run that it accepted alone. Neither may restart, and a client that
+ * follows a run there must see it end.
  */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 import { demandOneCell } from './two-clusters.ts';
 
 const LONG = { kind: 'ok', durationMs: 45_000 } as const;
-/** So that the log of the one that gives way is the longer one. */
+/** Enough runs that the merge source has the longer log. */
 const SHORT_RUNS = 40;
 
 export const workGoesAlong: Scenario = {
@@ -20,7 +21,7 @@ export const workGoesAlong: Scenario = {
   play(scene) {
     const first = scene.newLeader();
     const [second] = scene.others(first);
-    // A cell without any run would give way itself.
+    // Give both sides a run first, because a cell without runs would become the merge source.
     scene.demandSuccess(scene.submit(modulesOf(1, { kind: 'ok', durationMs: 10 })), 1000);
     scene.isolate(first);
     scene.run(5000);

@@ -1,6 +1,6 @@
 /**
- * A worker is gone in the middle of what it executes. Within the time that a silent session may last, others begin its modules
- * again; a lost session is no attempt of a module, so one with a single attempt succeeds too.
+ * A worker dies while running modules. Other nodes must restart them within the session timeout. A
+ * lost session does not count as an attempt, so a module with a single attempt still succeeds.
  */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';

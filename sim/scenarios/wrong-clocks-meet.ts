@@ -1,4 +1,7 @@
-/** The leader of one cluster is a month ahead. One of its modules waits for its next attempt when the other cluster takes it in. */
+/**
+ * One cluster's leader has a clock that is a month ahead. One of its modules is waiting for a retry
+ * when the other cluster imports it.
+ */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 import { demandOneCell, twoClusters } from './two-clusters.ts';
@@ -14,7 +17,7 @@ export const wrongClocksMeet: Scenario = {
   play(scene) {
     const { junior } = twoClusters(scene);
     scene.cluster.setWallClock(junior.leader, MONTH_MS);
-    // Its log is the longer one, too, and so its fences are higher.
+    // Also make the merge source's log longer, so that its fences are higher.
     for (let i = 0; i < 20; i += 1) {
       scene.submit(modulesOf(1, { kind: 'ok', durationMs: 10 }), { node: junior.leader });
       scene.run(50);

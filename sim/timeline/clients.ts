@@ -1,4 +1,4 @@
-/** What clients want and are told, one line for each answer. */
+/** Formats client requests for the timeline, one line per reply. */
 import type { HistoryEvent } from '../history/events.ts';
 import type { EventKind } from './events.ts';
 
@@ -6,7 +6,7 @@ type Invocation = Extract<HistoryEvent, { readonly event: 'invoke' }>;
 type Ending = Exclude<HistoryEvent, Invocation>;
 type Say = (kind: EventKind, who: string, text: string) => void;
 
-/** Answered, or given up, sooner or later; those of processes that died are not. */
+/** Limit on remembered requests, since those sent to a process that dies never complete. */
 const OPEN_MAX = 10_000;
 
 export class ClientStory {

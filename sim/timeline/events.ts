@@ -1,12 +1,13 @@
-/** The timeline's own words: one event is one thing that a person may want to know, at one virtual time. */
+/** The events of the timeline. Each is one human-readable fact at one virtual time. */
 
 /**
- * - `fault`: what the world did, to the network or to a node; `heal`: what it mended.
- * - `leader`: who leads, and from when to when; `members`: who votes.
- * - `plan`: claims, as the leader planned them; `result`: modules that ended; `run`: runs accepted and ended.
- * - `client`: what somebody outside wanted and was told; `read`: what they only looked at, shown by `--trace=all`.
- * - `note`: what a node says of itself.
- * - `detail`: Raft and other chatter that only `--trace=all` shows.
+ * The kind of a timeline event:
+ * - `fault`, `heal`: a fault of the network or a node starts or ends.
+ * - `leader`, `members`: a change of leader or of the voters.
+ * - `plan`, `result`, `run`: modules are claimed, modules end, runs are accepted or end.
+ * - `client`: a client's write and its reply. `read`: a client's read, shown by `--trace=all`.
+ * - `note`: a node's log message.
+ * - `detail`: Raft and other low-level events, shown by `--trace=all`.
  */
 export type EventKind =
   | 'fault'
@@ -23,17 +24,17 @@ export type EventKind =
   | 'violation';
 
 export interface TimelineEvent {
-  /** Virtual ms. */
+  /** Virtual time in ms. */
   readonly time: number;
   readonly kind: EventKind;
-  /** A node's name, a client's, `world`, `you` (your own pipeline), or `checker`. */
+  /** The source: a node or client name, `world`, `you` (with `--pipeline`) or `checker`. */
   readonly who: string;
   readonly text: string;
-  /** One letter per node, see `LEGEND`; '' with too many nodes for a line. */
+  /** The state of each node as one letter (see `LEGEND`), or '' if there are too many nodes. */
   readonly strip: string;
 }
 
-/** Too many for a timeline that is read from the top; a page can hide them. */
+/** Whether the event is too frequent to be shown by default. */
 export function isQuiet({ kind }: TimelineEvent): boolean {
   return kind === 'detail' || kind === 'read';
 }

@@ -1,9 +1,9 @@
-/** One aligned line per event: virtual time, how the nodes stand, whose doing it was, what happened. */
+/** Formats each event as one aligned line: virtual time, node states, kind, source and text. */
 import { styled, type Style } from '../../src/terminal/sanitize.ts';
 import { isQuiet, type EventKind, type TimelineEvent } from './events.ts';
 import { LEGEND } from './strip.ts';
 
-/** Lines before a violation that are shown with it. */
+/** Default number of lines shown before a violation. */
 export const LINES_BEFORE_VIOLATION = 30;
 
 const words: Readonly<Record<EventKind, string>> = {
@@ -32,7 +32,7 @@ const styles: Partial<Record<EventKind, Style>> = {
   violation: ['bold', 'red'],
 };
 
-/** @param colour styles for a terminal. */
+/** @param colour Whether to add terminal colours. */
 export function formatEvent(
   { time, kind, who, text, strip }: TimelineEvent,
   colour = false,
@@ -43,12 +43,12 @@ export function formatEvent(
   return colour && style !== undefined ? styled(style, line) : line;
 }
 
-/** The line that explains the letters; printed before the first one. */
+/** Returns the legend of the state letters, which is printed before the first event. */
 export function legend(nodes: number): string {
   return nodes === 0 ? '' : `one letter for each node: ${LEGEND}`;
 }
 
-/** The last lines before a violation; filled all the time, so that they are there when they are wanted. */
+/** A ring buffer of the latest events, kept so that they can be shown after a violation. */
 export class LastEvents {
   readonly #ring: TimelineEvent[] = [];
   readonly #max: number;
@@ -64,7 +64,7 @@ export class LastEvents {
     this.#next += 1;
   }
 
-  /** Oldest first. */
+  /** Returns the buffered events, oldest first. */
   list(): TimelineEvent[] {
     const kept = Math.min(this.#next, this.#max);
     return Array.from(

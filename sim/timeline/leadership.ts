@@ -1,16 +1,16 @@
-/** Who leads, since when, and what came of it: one summary line at each change. */
+/** Tracks leaders for the timeline and writes a summary line at each change of leader. */
 import { nodeOfMember, type CellId } from '../../src/core/lib/ids.ts';
 import type { Config, Role } from '../../src/core/raft/types.ts';
 import type { NodeView } from '../checkers/checker.ts';
 import { readable } from './names.ts';
 
-/** One leadership, ms. */
+/** One node's period as leader. Times are in ms. */
 export interface Reign {
   readonly node: string;
   readonly term: number;
   readonly cell: CellId;
   readonly since: number;
-  /** When it ended, by its own word or because the node stopped; undefined while it leads. */
+  /** When the node stepped down or stopped; undefined while it leads. */
   until: number | undefined;
   claims: number;
   results: number;
@@ -26,12 +26,12 @@ const roleWords: Readonly<Record<Role, string>> = {
 };
 
 export class Leadership {
-  /** In the order in which they began. */
+  /** All leadership periods, ordered by start time. */
   readonly reigns: Reign[] = [];
   readonly #current = new Map<CellId, Reign>();
-  /** Node → the term it leads in by its own word. */
+  /** Term of each node that considers itself leader, by node name. */
   readonly #leading = new Map<string, number>();
-  /** Node → its role and term, for those who want every step. */
+  /** The last role and term reported for each node, for `--trace=all`. */
   readonly #roles = new Map<string, string>();
   readonly #say: Say;
 
@@ -39,7 +39,7 @@ export class Leadership {
     this.#say = say;
   }
 
-  /** Who leads when nobody has been told yet. */
+  /** Registers a node that already leads when the timeline is attached. */
   known({ name, replica }: NodeView, now: number): void {
     if (replica?.raft.role !== 'leader') return;
     const { term } = replica.raft;
@@ -55,7 +55,7 @@ export class Leadership {
     });
   }
 
-  /** After a step of a node's Raft core. */
+  /** Called after each step of a node's Raft core. */
   stepped(node: NodeView, now: number): void {
     const { replica, name } = node;
     if (replica === undefined) return;
@@ -82,18 +82,18 @@ export class Leadership {
     if (role !== 'leader') this.#say('detail', name, text);
   }
 
-  /** The node is gone, or stands still. */
+  /** Ends a node's leadership period because it died or was paused. */
   lost(name: string, now: number): void {
     for (const reign of this.#current.values()) if (reign.node === name) reign.until ??= now;
   }
 
-  /** The node is gone: it does not come back as a leader. */
+  /** Records a crash. Unlike a paused node, a crashed one never resumes as leader. */
   crashed(name: string, now: number): void {
     this.lost(name, now);
     this.#leading.delete(name);
   }
 
-  /** Counts for the leader of the cell. */
+  /** Adds claims or results to the statistics of the cell's current leader. */
   count(cell: CellId, what: 'claims' | 'results', count: number): void {
     const reign = this.#current.get(cell);
     if (reign !== undefined) reign[what] += count;
@@ -110,7 +110,7 @@ export class Leadership {
     this.#say('leader', name, `leads in term ${term}; ${story}`);
   }
 
-  /** It stood still for a while, and nobody took over. */
+  /** Reopens the period of a leader that was paused and not replaced. */
   #goesOn(name: string, cell: CellId, term: number): void {
     const reign = this.#current.get(cell);
     if (reign?.node === name && reign.term === term) reign.until = undefined;

@@ -1,8 +1,11 @@
-/** What people call things: `n2` for `node-2` and for `node-2/90107b3e9bcef129`, and groups instead of lists of paths. */
+/**
+ * Shortens identifiers for display: `n2` for `node-2` or `node-2/90107b3e9bcef129`, and groups of
+ * nodes for lists of paths.
+ */
 
 const PATHS = /\bnode-\d+→node-\d+(?:,? node-\d+→node-\d+)*/g;
 
-/** Rewrites identities and lists of cut paths in a line. */
+/** Shortens the node IDs and lists of blocked paths in a line. */
 export function readable(text: string): string {
   if (!text.includes('node-')) return text;
   const pathsOf = (list: string): NamedPath[] =>
@@ -17,7 +20,10 @@ export function readable(text: string): string {
 
 export type NamedPath = readonly [from: string, to: string];
 
-/** `n1 n2 | n3 n4 n5` for a cut in both directions, `n1 n2 ↛ n3` for one that stops only what goes to the right. */
+/**
+ * Formats blocked paths: `n1 n2 | n3 n4 n5` for both directions, and `n1 n2 ↛ n3` for left to right
+ * only.
+ */
 export function describePaths(paths: readonly NamedPath[]): string {
   const all = new Set(paths.map(([from, to]) => `${from}>${to}`));
   const isBoth = ([from, to]: NamedPath): boolean => all.has(`${to}>${from}`);
@@ -32,7 +38,10 @@ export function describePaths(paths: readonly NamedPath[]): string {
   ].join(', ');
 }
 
-/** When every name is cut off from all that are not on its own side: the sides, as one text. */
+/**
+ * Formats the paths as the sides of a clean partition, or returns undefined if they do not form
+ * one.
+ */
 function sides(paths: readonly NamedPath[]): string[] | undefined {
   const others = new Map<string, Set<string>>();
   for (const [from, to] of paths) others.set(from, (others.get(from) ?? new Set()).add(to));
@@ -48,7 +57,10 @@ function sides(paths: readonly NamedPath[]): string[] | undefined {
   return whole && bySide.size > 1 ? [[...bySide.keys()].join(' | ')] : undefined;
 }
 
-/** Takes the names that share all their other ends, again and again, until no path is left. */
+/**
+ * Repeatedly groups the nodes that are blocked from the same set of nodes, until all paths are
+ * covered.
+ */
 function groups(paths: readonly NamedPath[], symmetric: boolean): [left: string, right: string][] {
   const ends = new Map<string, Set<string>>();
   for (const [from, to] of paths) ends.set(from, (ends.get(from) ?? new Set()).add(to));
@@ -74,7 +86,7 @@ function groups(paths: readonly NamedPath[], symmetric: boolean): [left: string,
   }
 }
 
-/** n2 before n10. */
+/** Orders names so that n2 comes before n10. */
 export function compareNames(a: string, b: string): number {
   return a.length - b.length || (a < b ? -1 : a > b ? 1 : 0);
 }

@@ -1,8 +1,11 @@
-/** The state of all nodes in one letter each, so that every line of the timeline says how the cluster stood. */
+/**
+ * Encodes each node's state as one letter, so that every timeline line shows the state of the
+ * cluster.
+ */
 import type { Cluster } from '../cluster.ts';
 import type { SimNode } from '../sim-node.ts';
 
-/** More would push the text off the screen. */
+/** With more nodes the letters are omitted, because they would push the text off the screen. */
 const STRIP_NODES_MAX = 16;
 
 export const LEGEND =

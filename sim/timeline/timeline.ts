@@ -1,6 +1,6 @@
 /**
- * The story of a simulation, told while it happens. Only listens: the events of the kernel, and so the trace hash, are
- * the same with and without it. Costs nothing unless somebody makes one.
+ * Describes a simulation as it runs. The timeline only observes, so the kernel's events and the
+ * trace hash are the same with and without it. It costs nothing unless one is created.
  */
 import type { CellId } from '../../src/core/lib/ids.ts';
 import type { Applied, NodeView } from '../checkers/checker.ts';
@@ -13,22 +13,25 @@ import { readable } from './names.ts';
 import { stripOf } from './strip.ts';
 import { WorkStory } from './work.ts';
 
-/** Notes of a node that the timeline tells in its own words. */
+/** Node log events that the timeline already reports in its own lines. */
 const TOLD_OTHERWISE = /^(?:leader-elected|membership):/;
 const QUIET_NOTES = /^(?:session-opened|cell-joining):/;
 const MENDS = /^(?:heal|goes on|starts|ends:|is fast again)/;
-/** A node that leads can do nothing for its cell meanwhile. */
+/** Matches the trace lines that suspend a node's leadership. */
 const STOPPED = /^(?:is paused|falls asleep)/;
 
 export class Timeline {
-  /** Virtual ms that its times count from. */
+  /** The virtual time in ms that the timeline shows as 0. */
   readonly originMs: number;
   readonly leadership: Leadership;
   readonly #cluster: Cluster;
   readonly #listeners: Listener[] = [];
   readonly #work = new Map<CellId, WorkStory>();
 
-  /** @param originMs virtual time that counts as 0: now, when only what comes next is of interest. */
+  /**
+   * @param originMs The virtual time to show as 0. Pass the current time to ignore everything
+   * before it.
+   */
   constructor(cluster: Cluster, originMs = 0) {
     this.#cluster = cluster;
     this.originMs = originMs;
@@ -65,7 +68,8 @@ export class Timeline {
   #kindOf(who: string, text: string): EventKind {
     if (who === 'checker') return 'violation';
     if (who === 'you') return 'client';
-    // What a node says of itself is `event-name: message`; all else was done to it.
+    // A node's own log lines have the form `event-name: message`. All other lines are faults or
+    // repairs.
     if (who !== 'world' && /^[a-z]+(?:-[a-z]+)*: /.test(text))
       return TOLD_OTHERWISE.test(text) || QUIET_NOTES.test(text) ? 'detail' : 'note';
     return MENDS.test(text) ? 'heal' : 'fault';

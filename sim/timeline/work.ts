@@ -1,4 +1,4 @@
-/** Turns what was applied to a cell's state into lines about runs and modules. */
+/** Turns applied log entries into timeline lines about runs and modules. */
 import { moduleName as nameOf } from '../../src/core/cell/state/accessors.ts';
 import type { CellEvent, Command, ModuleSpec, Reply } from '../../src/core/cell/spec/types.ts';
 import { shownNote, shownReason } from '../../src/core/cell/spec/sentences.ts';
@@ -11,15 +11,15 @@ import { readable } from './names.ts';
 type ModuleEvent = Extract<CellEvent, { readonly type: 'module' }>;
 type Say = (kind: EventKind, who: string, text: string) => void;
 
-/** `57.0`: the first claim of log entry 57. */
+/** Formats a fence. `57.0` is the first claim in log entry 57. */
 export function fenceText(fence: Fence): string {
   return `${Math.floor(fence / CLAIMS_PER_BATCH_MAX)}.${fence % CLAIMS_PER_BATCH_MAX}`;
 }
 
-/** Follows runs and claims of one cell. */
+/** Tracks the runs and claims of one cell. */
 export class WorkStory {
   readonly #say: Say;
-  /** Run and module → the node that claimed it last. */
+  /** The node that last claimed each module, by run and module. */
   readonly #holders = new Map<string, string>();
   readonly #nodeOfSession = new Map<number, string>();
   readonly #submittedAt = new Map<RunNumber, number>();
@@ -70,7 +70,10 @@ export class WorkStory {
       this.#say('plan', who, `plans ${run}: ${modules.join(', ')}`);
   }
 
-  /** @returns 1 for a recorded result. */
+  /**
+   * Reports a module event.
+   * @returns 1 if it is a recorded result, otherwise 0.
+   */
   #module(
     event: ModuleEvent,
     run: RunRecord | undefined,
@@ -81,7 +84,7 @@ export class WorkStory {
     const on = this.#holders.get(holderKey(event)) ?? 'nobody';
     const note = event.note === '' ? '' : `: ${readable(shownNote(event.note))}`;
     switch (event.phase) {
-      // Its event says how many there are.
+      // The separate `expanded` event reports the number of items.
       case 'expanded':
         return 0;
       case 'succeeded':
@@ -107,7 +110,7 @@ export class WorkStory {
         );
         return 0;
       case 'ready':
-        // Ready for the first time is no news: its claim follows at once.
+        // A module that is ready for the first time gets no line, since its claim follows at once.
         if (event.fence !== 0)
           this.#say(
             command?.type === 'results' ? 'result' : 'plan',
@@ -226,7 +229,7 @@ export class WorkStory {
     }
   }
 
-  /** Results that came too late: the fence did its work. */
+  /** Reports rejected results, such as those with a stale fence. */
   #refusals(
     command: Command | undefined,
     reply: Reply | undefined,
@@ -251,7 +254,7 @@ function holderKey({ run, module }: { readonly run: RunNumber; readonly module: 
   return `${run}/${module}`;
 }
 
-/** `pipeline-2#3f`: name and short id. */
+/** Formats a run's name and short ID, as in `pipeline-2#3f`. */
 export function runName(
   run: RunRecord | undefined,
   { run: number }: { readonly run: RunNumber },

@@ -1,20 +1,27 @@
-/** What a simulated module does, written in the place of its shell command, e.g. `ok 120` or `late 3000`. */
+/**
+ * The behaviour of a simulated module, written in place of its shell command, such as `ok 120` or
+ * `late 3000`.
+ */
 import type { Json, ModuleSpec } from '../../src/core/cell/spec/types.ts';
 import { Hasher } from '../../src/core/lib/hash.ts';
 import { jsonText } from '../../src/core/lib/json-text.ts';
 
 /**
- * - `ok`, `fail`: ends with that after the time given.
- * - `flaky`: fails the first time, then `ok`.
- * - `hang`: never ends by itself; killed by its timeout.
- * - `late`: ends with `ok`, and when told to stop goes on as long as the grace lets it.
+ * How a simulated module ends:
+ * - `ok`, `fail`: it succeeds or fails after the given time.
+ * - `flaky`: it fails on the first attempt and then succeeds.
+ * - `hang`: it runs until its timeout kills it.
+ * - `late`: like `ok`, but it ignores SIGTERM for its whole grace period.
  */
 export type BehaviourKind = 'ok' | 'fail' | 'flaky' | 'hang' | 'late';
 
 export interface Behaviour {
   readonly kind: BehaviourKind;
   readonly durationMs: number;
-  /** When its first execution began, virtual ms, if that was before the simulation: it takes what is left then. */
+  /**
+   * Virtual start time of a first execution that began before the simulation. That execution takes
+   * only the remaining time.
+   */
   readonly sinceMs?: number;
 }
 
@@ -36,11 +43,11 @@ export function behaviourOf(command: string): Behaviour {
 }
 
 /**
- * The value that a module puts out: a function of its name and of what it needs, so that a result which was computed
- * from wrong inputs shows at the end of the run.
- * @param item of an item of a `foreach`: the value or the cid that it is. Where it stands in its list does not count, as a
- *   cached result may be that of another place.
- * @param generation of a module that varies.
+ * Computes a module's output value from its name and its dependencies' outputs, so that a result
+ * from wrong inputs is detectable.
+ * @param item The value or CID of a `foreach` item. Its position is ignored, since a cached result
+ * may come from another position.
+ * @param generation The generation, for a module whose output varies between rebuilds.
  */
 export function outputOf(
   name: string,
@@ -51,7 +58,7 @@ export function outputOf(
   const hasher = new Hasher().text(ownName(name));
   for (const need of Object.keys(needs).sort()) {
     const sum = needs[need]?.['sum'];
-    // What it only comes `after` gives nothing, and is no part of the key of a cached result.
+    // An `after` dependency passes no outputs and is not part of the cache key.
     if (sum !== undefined) hasher.text(need).text(jsonText(sum));
   }
   if (item !== undefined) hasher.text(jsonText(item));
@@ -59,15 +66,18 @@ export function outputOf(
   return hasher.digest()[0];
 }
 
-/** Set in the environment of a module that puts out something else when it runs again since its files were lost. */
+/** Environment variable that makes a module produce a different output each time it is rebuilt. */
 export const VARIES_VARIABLE = 'VARIES';
 
-/** `m3` for the item `m3[7]` too. */
+/** Strips the item index from a name: `m3[7]` becomes `m3`. */
 export function ownName(name: string): string {
   return name.replace(/\[\d+\]$/, '');
 }
 
-/** Set in the environment of a module that puts out a list: how many items it has, and `text` or `matrix` if it is told as one. */
+/**
+ * Environment variable that makes a module output a list: the number of items, optionally followed
+ * by the format `text` or `matrix`.
+ */
 export const LIST_VARIABLE = 'LIST';
 
 export function listOutput(
@@ -82,7 +92,7 @@ export function listOutput(
   return { list: form === 'text' ? JSON.stringify(list) : list };
 }
 
-/** The items that `listOutput` stands for. */
+/** Returns the items of a list produced by `listOutput`. */
 export function itemsOfList(output: Json | undefined): readonly Json[] {
   const list = (typeof output === 'string' ? JSON.parse(output) : (output ?? [])) as
     | Json[]
@@ -90,10 +100,13 @@ export function itemsOfList(output: Json | undefined): readonly Json[] {
   return Array.isArray(list) ? list : list.n.map((n) => ({ n, os: 'a' }));
 }
 
-/** Set in the environment of a module that the system kills when fewer bytes are reserved for it. */
+/**
+ * Environment variable with the bytes that a module uses. The module is killed if less memory is
+ * reserved.
+ */
 export const MEMORY_VARIABLE = 'MEMORY';
 
-/** How a simulated module behaves, whatever kind it is. */
+/** Returns a simulated module's behaviour string, for any kind of action. */
 export function behaviourText({ action }: ModuleSpec): string {
   if (action.type === 'run') return action.command;
   return action.type === 'bundle' ? action.export : action.function;

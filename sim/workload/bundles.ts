@@ -1,4 +1,7 @@
-/** Code of simulated functions that travels as a blob. What a function does stands in its name, so the bytes are anything. */
+/**
+ * Bundles (function code stored as blobs) for simulated runs. A function's name encodes its
+ * behaviour, so the bytes are arbitrary.
+ */
 import type { FilesRef, ModuleSpec, RunSpec } from '../../src/core/cell/spec/types.ts';
 import { broughtFiles } from '../../src/core/cell/spec/files.ts';
 import { commandOf } from './behaviour.ts';
@@ -8,13 +11,13 @@ import type { SimNode } from '../sim-node.ts';
 
 const SIZES = [300, 3000, 40_000];
 
-/** Few, so that several runs have the same one. */
+/** There are only a few bundles, so that several runs share one. */
 const bundles: readonly Made[] = SIZES.map((size, at) =>
   made(new TextEncoder().encode(`// bundle ${at}\n`.padEnd(size, '.'))),
 );
 const bytesOf = new Map(bundles.map(({ cid, bytes }) => [cid, bytes]));
 
-/** Some modules of a run become functions of one bundle. */
+/** Converts some of a run's modules into functions of one bundle. */
 export function withBundle(random: Prng, spec: RunSpec): RunSpec {
   const { cid, bytes } = random.pick(bundles);
   const blob: FilesRef = { kind: 'file', cid, name: 'steps.ts', size: bytes.byteLength, count: 1 };
@@ -25,7 +28,7 @@ export function withBundle(random: Prng, spec: RunSpec): RunSpec {
   };
 }
 
-/** A module that does the same as a function of this bundle. */
+/** Converts a command module into an equivalent function of this bundle. */
 function functionOf(module: ModuleSpec, { cid }: FilesRef): ModuleSpec {
   return module.action.type === 'run'
     ? {
@@ -40,7 +43,7 @@ function functionOf(module: ModuleSpec, { cid }: FilesRef): ModuleSpec {
     : module;
 }
 
-/** A pipeline of one function after the other. */
+/** Returns a run whose modules are all functions of one bundle. */
 export function bundledRun(name: string, modules: readonly ModuleSpec[]): RunSpec {
   const { cid, bytes } = bundles[1]!;
   const blob: FilesRef = { kind: 'file', cid, name: 'steps.ts', size: bytes.byteLength, count: 1 };
@@ -53,19 +56,19 @@ export function bundledRun(name: string, modules: readonly ModuleSpec[]): RunSpe
   };
 }
 
-/** The one that all simulated nodes have registered; its name says what it does. */
+/** The function that every simulated node has registered. Its name encodes its behaviour. */
 export const COMPUTING_FUNCTION = commandOf({ kind: 'ok', durationMs: 15_000 });
 
 /**
- * As a client does before it submits: it puts on the node what comes with the run, unless that is there.
- * @returns false when the node is down or has no room.
+ * Uploads a run's files to the node unless it has them, as a client does before submitting.
+ * @returns false if the node is down or its disk is full.
  */
 export function bring(node: SimNode, spec: RunSpec): boolean {
   for (const { cid } of broughtFiles(spec)) if (!put(node, cid)) return false;
   return true;
 }
 
-/** Whoever has submitted something puts it again: for a cluster that has lost all copies and is to finish its work. */
+/** Uploads all bundles again, so that a cluster that lost every copy can finish its runs. */
 export function bringAgain(node: SimNode): void {
   for (const { cid } of bundles) put(node, cid);
 }

@@ -1,6 +1,7 @@
 /**
- * Checkpoints of simulated modules: how far one has come, and on which inputs. Its next execution goes on from there. And
- * modules that put out something else when they run again, without which all checkpoints would fit.
+ * Checkpoints of simulated modules, which record the progress and the inputs so that the next
+ * execution can resume. Some modules also vary their output when rebuilt; otherwise every
+ * checkpoint would match its inputs.
  */
 import type { BlobFile, FilesRef, ModuleSpec, RunSpec } from '../../src/core/cell/spec/types.ts';
 import { encodeTree } from '../../src/protocol/tree-codec.ts';
@@ -9,18 +10,18 @@ import type { BlobShelf } from '../ports/blob-store.ts';
 import { isWrong, leave, made, type Added } from './files.ts';
 import type { Prng } from '../kernel/prng.ts';
 
-/** What a module with checkpoints takes beside its own time, on average: the shortest pause between two is a second. */
+/** Mean extra duration of a module with checkpoints, which are at least one second apart. */
 export const CHECKPOINTED_MS = 3000;
 const EVERY_MS = [1000, 1000, 2000];
 const VARIES_RATE = 0.5;
 
 export interface Reached {
-  /** What the module will put out: of other inputs it would be another. */
+  /** The output that the module will produce, which identifies its inputs. */
   readonly sum: number;
   readonly doneMs: number;
 }
 
-/** @param rate probability that a module has them. */
+/** @param rate Probability that a module has checkpoints. */
 export function withCheckpoints(random: Prng, rate: number, spec: RunSpec): RunSpec {
   const varying = (module: ModuleSpec): ModuleSpec =>
     random.chance(VARIES_RATE)
@@ -34,7 +35,10 @@ export function withCheckpoints(random: Prng, rate: number, spec: RunSpec): RunS
   };
 }
 
-/** One that takes longer, so that there is something to keep; not one that would be over its time then. */
+/**
+ * Adds checkpoints to a module and lengthens it so that they occur, unless it fails, hangs or could
+ * time out.
+ */
 function checkpointed(random: Prng, module: ModuleSpec): ModuleSpec {
   const { action } = module;
   const { kind, durationMs } = behaviourOf(behaviourText(module));
@@ -49,7 +53,10 @@ function checkpointed(random: Prng, module: ModuleSpec): ModuleSpec {
   };
 }
 
-/** @returns undefined when there is no room for it. */
+/**
+ * Stores a checkpoint.
+ * @returns undefined if the disk is full.
+ */
 export function leaveCheckpoint(
   shelf: BlobShelf,
   { sum, doneMs }: Reached,
@@ -64,7 +71,10 @@ export function leaveCheckpoint(
     : undefined;
 }
 
-/** @returns undefined when there is none, or it has rotted. */
+/**
+ * Reads a checkpoint.
+ * @returns undefined if there is none or it is corrupt.
+ */
 export function reachedIn(shelf: BlobShelf, [file]: readonly BlobFile[]): Reached | undefined {
   if (file === undefined || isWrong(shelf, file.cid)) return undefined;
   const [sum, doneMs] = new TextDecoder()

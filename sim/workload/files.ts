@@ -1,4 +1,7 @@
-/** Files of simulated modules: what one leaves is a function of its name and of its output, so that a wrong byte shows. */
+/**
+ * Output files of simulated modules. Their content is derived from the module's name and output
+ * value, so that corruption is detectable.
+ */
 import { sha256 } from '@noble/hashes/sha2.js';
 import type { FilesRef, ModuleSpec } from '../../src/core/cell/spec/types.ts';
 import { Hasher } from '../../src/core/lib/hash.ts';
@@ -12,11 +15,14 @@ import type { BlobShelf } from '../ports/blob-store.ts';
 
 const FILE_BYTES_MAX = 3000;
 
-/** An output whose name begins so is one file of LARGE_BYTES: for stories in which it matters how long files take. */
+/**
+ * An output whose name has this prefix is one file of `LARGE_BYTES`, for scenarios in which
+ * transfer time matters.
+ */
 export const LARGE_OUTPUT = 'large';
 export const LARGE_BYTES = BLOB_CHUNK_BYTES;
 
-/** One of several is a list of files. */
+/** One in this many outputs is a tree of files. */
 const TREE_EVERY = 3;
 
 export interface Made {
@@ -24,7 +30,9 @@ export interface Made {
   readonly bytes: Uint8Array;
 }
 
-/** Names by content: what lies on a disk is never changed in place, so each is worked out once. */
+/**
+ * Cache of CIDs by content. Stored bytes are never modified in place, so each CID is computed once.
+ */
 const names = new WeakMap<Uint8Array, Cid>();
 
 export function made(bytes: Uint8Array): Made {
@@ -55,15 +63,19 @@ function partsOf(
   };
 }
 
-/** The files of an output of a module that put out this sum, in their order. */
+/** Returns the CIDs of the files in one output of a module whose output value is `sum`. */
 export function cidsOf(module: string, output: string, sum: number): Cid[] {
   return partsOf(module, output, sum).parts.map(({ cid }) => cid);
 }
 
-/** Tells the node what lies on its disk now. */
+/** Notifies the node of a new blob on its disk. */
 export type Added = (cid: Cid, size: number) => void;
 
-/** @param at wall ms. @returns false when there is no room for it. */
+/**
+ * Stores a blob.
+ * @param at Wall time in ms.
+ * @returns false if the disk is full.
+ */
 export function leave(shelf: BlobShelf, { cid, bytes }: Made, at: number, added: Added): boolean {
   if (!shelf.whole.has(cid) && shelf.bytes + bytes.byteLength > shelf.bytesMax) return false;
   shelf.put(cid, bytes, undefined, at);
@@ -72,9 +84,10 @@ export function leave(shelf: BlobShelf, { cid, bytes }: Made, at: number, added:
 }
 
 /**
- * Puts what the module left on the disk of its machine.
- * @param sum its output value. @param at wall ms.
- * @returns undefined when there is no room for it.
+ * Stores a module's output files on its node's disk.
+ * @param sum The module's output value.
+ * @param at Wall time in ms.
+ * @returns undefined if the disk is full.
  */
 export function leaveFiles(
   shelf: BlobShelf,
@@ -108,7 +121,7 @@ export function leaveFiles(
   return refs;
 }
 
-/** A file of a module that begins, or its code. */
+/** A blob that an execution needs to start: an input file, a checkpoint or its code. */
 export interface Taken {
   readonly cid: Cid;
   readonly what: string;
@@ -132,13 +145,15 @@ export function takenBy({
   return taken;
 }
 
-/** As the executor looks at a file before a module gets it: it is there, and nobody wrote to it. */
+/**
+ * The executor's check before it passes a file to a module: the file exists and was not modified.
+ */
 export function isAtHand({ whole }: BlobShelf, cid: Cid): boolean {
   const file = whole.get(cid);
   return file !== undefined && file.written !== true && file.unsealed !== true;
 }
 
-/** Whether a module that reads this file gets other bytes than its name says. */
+/** Whether the stored bytes do not match the CID. */
 export function isWrong({ whole }: BlobShelf, cid: Cid): boolean {
   const file = whole.get(cid);
   return file !== undefined && readCid(cid)?.kind === 'raw' && made(file.bytes).cid !== cid;

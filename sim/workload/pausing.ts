@@ -1,7 +1,7 @@
 /**
- * Clients that pause runs and the whole queue or drain nodes, and resume later: each at any node, again elsewhere until somebody answers. A
- * pause whose answer was lost may take effect long after its client resumed; so whoever sees that something stands still
- * resumes it once more, as people do.
+ * Clients that pause runs or the queue, or drain nodes, and resume them later. They retry a resume
+ * on random nodes until it is answered. A pause whose reply was lost may take effect after its
+ * resume, so `resumeAll` resumes anything that is still paused, as an operator would.
  */
 import type { CellState } from '../../src/core/cell/state/state.ts';
 import type { NodeId } from '../../src/core/lib/ids.ts';
@@ -18,9 +18,9 @@ import type { SimNode } from '../sim-node.ts';
 type Target = KnownRun | NodeId | undefined;
 
 const RETRY_MS = 1000;
-/** Who resumes what stands still does not do so again before. */
+/** Minimum interval between two rounds of `resumeAll`. */
 const RESUME_AGAIN_MS = 5000;
-/** Runs that are paused are among the newest. */
+/** A paused run is one of this many newest runs. */
 const AMONG = 4;
 /** The probability that a node is drained together with a pause. */
 const DRAIN_RATE = 0.3;
@@ -33,11 +33,11 @@ export class Pausing {
   #stopped = false;
   #writes = 0;
   #resumedAt = -Infinity;
-  /** Answered with yes. */
+  /** Counts of acknowledged pauses and resumes. */
   pauses = 0;
   resumes = 0;
 
-  /** @param known runs that were answered, newest last; grows. */
+  /** @param known The acknowledged runs, newest last. The caller keeps appending to it. */
   constructor(cluster: Cluster, mix: PolicyMix, random: Prng, known: readonly KnownRun[]) {
     this.#cluster = cluster;
     this.#mix = mix;
@@ -63,12 +63,15 @@ export class Pausing {
     });
   }
 
-  /** No new pauses. */
+  /** Stops issuing new pauses. */
   stop(): void {
     this.#stopped = true;
   }
 
-  /** For whoever waits for the end of all work and looks at the state of the leader. */
+  /**
+   * Resumes everything that is paused or drained in the leader's state. Called while waiting for
+   * all runs to end.
+   */
   resumeAll(state: CellState, nodes: readonly SimNode[]): void {
     const { now } = this.#cluster.kernel;
     const runs = [...state.runs.values()].filter(
@@ -94,7 +97,7 @@ export class Pausing {
     this.#after(ms, () => this.#resume(target));
   }
 
-  /** Until it is answered, or nobody is there to want it any more. */
+  /** Retries a resume until it is answered or the clients are stopped. */
   #resume(target: Target): void {
     let done = false;
     this.#ask(this.#random.pick(this.#cluster.nodes), target, false, (error) => {

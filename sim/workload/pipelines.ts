@@ -1,4 +1,4 @@
-/** Random small pipelines for the workload. */
+/** Generates small random pipelines for the workload. */
 import type { ForeachSource } from '../../src/core/cell/spec/foreach-spec.ts';
 import type { ModuleSpec, RunSpec } from '../../src/core/cell/spec/types.ts';
 import { compileCondition } from '../../src/pipeline/expressions/condition.ts';
@@ -15,7 +15,7 @@ import type { Prng } from '../kernel/prng.ts';
 
 export interface PipelineMix {
   readonly modulesMax: number;
-  /** Probability that a module needs a given earlier one. */
+  /** Probability that a module depends on a given earlier one. */
   readonly needRate: number;
   readonly durationMeanMs: number;
   readonly effectfulRate: number;
@@ -24,21 +24,21 @@ export interface PipelineMix {
   readonly flakyRate: number;
   readonly hangRate: number;
   readonly lateRate: number;
-  /** Probability that a module which ends with `ok` takes about as long as it may. */
+  /** Probability that an `ok` module's timeout is about equal to its duration. */
   readonly tightRate: number;
-  /** Cpu slots that the greediest module reserves; no more than one node has. */
+  /** Most CPU slots that a module reserves. It must not exceed a node's slots. */
   readonly cpuMax: number;
-  /** Probability that a module leaves files, and that it takes those of a need. */
+  /** Probability that a module has output files, which its dependents may use as inputs. */
   readonly fileRate: number;
-  /** Probability that a module is executed for each item of a list. */
+  /** Probability that a module has a `foreach`. */
   readonly foreachRate: number;
-  /** Probability that a run has conditions; its modules have each with a coin of their own. */
+  /** Probability that a run has conditions. Each of its modules then gets one independently. */
   readonly conditionRate: number;
-  /** Probability that a module has a grace time of its own. */
+  /** Probability that a module sets its own grace period. */
   readonly graceRate: number;
-  /** Probability that a module asks for less memory than it takes. */
+  /** Probability that a module requests less memory than it uses. */
   readonly hungryRate: number;
-  /** Probability that a run has functions, whose code comes as a blob. */
+  /** Probability that a run has functions whose code is a blob. */
   readonly bundleRate: number;
 }
 
@@ -84,10 +84,13 @@ export function drawPipeline(random: Prng, mix: PipelineMix, name: string): RunS
   return bundled.chance(mix.bundleRate) ? withBundle(bundled, spec) : spec;
 }
 
-/** A node that leaves waits for it, and is waited for. */
+/**
+ * Longest grace period. A leaving node waits this long for a module, and the checkers wait for the
+ * node.
+ */
 const GRACE_MS_MAX = 8_000;
 const DESCRIBED_RATE = 0.1;
-/** The shortest timeout of a module that may well make it. */
+/** Shortest timeout of a module that is meant to have a chance of finishing. */
 const TIGHT_MIN_MS = 50;
 
 function drawModule(
@@ -125,14 +128,16 @@ function drawModule(
   };
 }
 
-/** A word that the first release did not have. */
+/** Gives some modules a `description`, a key that the first release did not have. */
 function describeSome(random: Prng, modules: ModuleSpec[]): void {
   for (const [index, module] of modules.entries())
     if (random.chance(DESCRIBED_RATE))
       modules[index] = { ...module, description: `is called ${module.name}` };
 }
 
-/** Those that are late when they are told to stop take all of it. */
+/**
+ * Gives some modules their own grace period. `late` modules use all of it when they are stopped.
+ */
 function giveGraces(random: Prng, rate: number, modules: ModuleSpec[]): void {
   for (const [index, module] of modules.entries())
     if (random.chance(rate)) modules[index] = { ...module, graceMs: random.int(0, GRACE_MS_MAX) };
@@ -140,7 +145,10 @@ function giveGraces(random: Prng, rate: number, modules: ModuleSpec[]): void {
 
 const GIB = 1024 ** 3;
 
-/** They ask for less memory than they take, and mostly for more of it in the end. */
+/**
+ * Makes some modules request less memory than they use. Their retries request more, which is
+ * usually enough.
+ */
 function makeHungry(random: Prng, rate: number, modules: ModuleSpec[]): void {
   for (const [index, module] of modules.entries()) {
     if (!random.chance(rate)) continue;
@@ -153,7 +161,7 @@ function makeHungry(random: Prng, rate: number, modules: ModuleSpec[]): void {
   }
 }
 
-/** Some modules leave one or two outputs, and some of those that need them take them. */
+/** Gives some modules one or two output files, and makes some of their dependents consume them. */
 function addFiles(random: Prng, rate: number, modules: ModuleSpec[]): void {
   for (const [index, module] of modules.entries()) {
     const outputs = random.chance(rate)
@@ -174,7 +182,10 @@ function addFiles(random: Prng, rate: number, modules: ModuleSpec[]): void {
   }
 }
 
-/** Of literal lists, of values and of files, also of what the items of another one left. */
+/**
+ * Adds `foreach` to some modules, over literal lists, values or files, including the outputs of
+ * another `foreach`.
+ */
 function addForeach(random: Prng, rate: number, modules: ModuleSpec[]): void {
   for (const [index, module] of modules.entries()) {
     if (!random.chance(rate)) continue;
@@ -195,7 +206,7 @@ function addForeach(random: Prng, rate: number, modules: ModuleSpec[]): void {
   }
 }
 
-/** Clean-ups, modules that may fail, and conditions that read results and outputs. */
+/** Adds cleanup modules, modules that may fail, and conditions on results and outputs. */
 function addConditions(random: Prng, modules: ModuleSpec[]): void {
   for (const [index, module] of modules.entries()) {
     const needs = module.needs.map((need) => `needs.${modules[need]!.name}`);
@@ -224,7 +235,7 @@ function addConditions(random: Prng, modules: ModuleSpec[]): void {
   }
 }
 
-/** Some items of a literal list may fail, and the others may not. */
+/** Allows some items of a literal list to fail, but not the others. */
 function excuseItems(random: Prng, modules: ModuleSpec[]): void {
   for (const [index, module] of modules.entries()) {
     const source = module.foreach?.source;
@@ -241,7 +252,7 @@ function excuseItems(random: Prng, modules: ModuleSpec[]): void {
   }
 }
 
-/** Some lists that modules put out are whole matrices, for all that take them. */
+/** Turns some list outputs into matrices, for all their consumers. */
 function makeMatrices(random: Prng, modules: ModuleSpec[]): void {
   const makers = new Set<number>();
   for (const [index, module] of modules.entries()) {
@@ -267,7 +278,10 @@ function literalList(random: Prng): ForeachSource {
   };
 }
 
-/** What all items of a need put out is a list by itself. */
+/**
+ * Returns the lists that a dependency offers. The outputs of all items of a `foreach` also form a
+ * list.
+ */
 function listsOf({ foreach, files }: ModuleSpec, module: number): ForeachSource[] {
   const outputs = files?.outputs ?? [];
   return [
@@ -276,7 +290,7 @@ function listsOf({ foreach, files }: ModuleSpec, module: number): ForeachSource[
   ];
 }
 
-/** Now and then the need does not put out what was promised. */
+/** Makes a dependency output a list. It occasionally omits the list, to test that failure. */
 function tellList(random: Prng, modules: ModuleSpec[], need: number): void {
   const module = modules[need]!;
   if (module.env[LIST_VARIABLE] !== undefined || random.chance(0.03)) return;
@@ -293,7 +307,10 @@ function drawCount(random: Prng): number {
   return random.chance(0.1) ? random.int(6, 20) : random.int(0, 5);
 }
 
-/** Mostly one slot; sometimes a part of one, so that more modules than slots run at once, or several. */
+/**
+ * Draws a CPU request: usually one slot, sometimes several, and sometimes half a slot so that more
+ * modules than slots run at once.
+ */
 function drawCpu(random: Prng, { cpuMax }: PipelineMix): number {
   return random.pick([1, 1, 1, 1, 0.5, Math.min(2, cpuMax), random.int(1, cpuMax)]);
 }

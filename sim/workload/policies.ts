@@ -1,32 +1,40 @@
-/** How the runs of the workload stand beside each other: priorities, limits and mutexes, max-parallel, barriers, pauses. */
+/**
+ * Random scheduling policies for the workload: priorities, limits and mutexes, max-parallel,
+ * barriers and pauses.
+ */
 import type { Limit, ModuleSpec, RunSpec } from '../../src/core/cell/spec/types.ts';
 import { PRIORITY_MAX, PRIORITY_MIN } from '../../src/core/cell/spec/policy.ts';
 import type { Prng } from '../kernel/prng.ts';
 
 export interface PolicyMix {
-  /** Probability that a run, or a module of it, has a priority of its own. */
+  /** Probability that a run or module has its own priority. */
   readonly priorityRate: number;
-  /** Probability that a module names a limit. */
+  /** Probability that a module has a limit. */
   readonly limitRate: number;
-  /** Uses of one key at a time, at most; modules of the same key may differ in what they allow. */
+  /** Highest `max` of a limit. Modules that share a key may have different values. */
   readonly limitMax: number;
   readonly parallelRate: number;
   readonly barrierRate: number;
-  /** Probability that a module is executed a second time when it takes too long, if it may be. */
+  /**
+   * Probability that an eligible module is hedged (executed a second time when it takes too long).
+   */
   readonly hedgeRate: number;
   /** Probability that a run is in a `concurrency` group. */
   readonly groupRate: number;
-  /** Mean ms between two pauses, of runs or of the queue; 0 = never. */
+  /** Mean interval in ms between two pauses of a run or the queue; 0 disables pauses. */
   readonly pauseEveryMs: number;
   readonly pauseMeanMs: number;
-  /** Share of the pauses that are of the whole queue. */
+  /** Fraction of pauses that apply to the whole queue. */
   readonly queueRate: number;
 }
 
-/** Few, so that runs meet at them. */
+/** There are only a few limit keys, so that runs contend for them. */
 const KEYS = ['database', 'licence', 'printer'] as const;
 
-/** Half of the seeds have none of it; the others have each kind with a coin of its own. */
+/**
+ * Draws a policy mix. Half of the seeds have no policies; the others enable each kind
+ * independently.
+ */
 export function drawPolicies(random: Prng): PolicyMix | undefined {
   if (random.chance(0.5)) return undefined;
   const on = (rate: number): number => (random.chance(0.6) ? rate : 0);
@@ -44,7 +52,7 @@ export function drawPolicies(random: Prng): PolicyMix | undefined {
   };
 }
 
-/** Two groups, so that runs meet there. */
+/** Puts some runs into one of two concurrency groups, so that they contend. */
 export function withGroup(random: Prng, { groupRate }: PolicyMix, spec: RunSpec): RunSpec {
   if (!random.chance(groupRate)) return spec;
   const concurrency = {

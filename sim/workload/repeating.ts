@@ -1,6 +1,6 @@
 /**
- * Clients that ask for the same work again: they submit a pipeline that they submitted before, of which some modules are
- * cached, and have finished runs run once more.
+ * Clients that repeat work: they resubmit earlier pipelines in which some modules are cached, and
+ * rerun finished runs.
  */
 import type { ModuleSpec, RunSpec } from '../../src/core/cell/spec/types.ts';
 import type { Cluster } from '../cluster.ts';
@@ -8,19 +8,19 @@ import type { KnownRun, SimClient } from '../history/sim-client.ts';
 import type { Prng } from '../kernel/prng.ts';
 
 export interface RepeatMix {
-  /** Probability that a module, if it may be, is cached. */
+  /** Probability that an eligible module is cached. */
   readonly cacheRate: number;
-  /** Probability that a submitted pipeline is one of the last ones. */
+  /** Probability that a submit repeats a recent pipeline. */
   readonly againRate: number;
-  /** Mean ms between two reruns; 0 = never. */
+  /** Mean interval in ms between two reruns; 0 disables reruns. */
   readonly rerunEveryMs: number;
   readonly failedOnlyRate: number;
 }
 
-/** Pipelines and runs that are asked for again are among the newest. */
+/** A repeated pipeline or run is one of this many newest ones. */
 const AMONG = 6;
 
-/** Most seeds have none of it. */
+/** Draws a repeat mix. Most seeds have no repeats. */
 export function drawRepeats(random: Prng): RepeatMix | undefined {
   if (random.chance(0.6)) return undefined;
   return {
@@ -45,7 +45,7 @@ export class Repeating {
     this.#random = random;
   }
 
-  /** What is submitted in the place of this pipeline. */
+  /** Returns the pipeline to submit: a recent one, or `drawn` with some modules cached. */
   instead(drawn: RunSpec): RunSpec {
     if (this.#recent.length > 0 && this.#random.chance(this.#mix.againRate))
       return this.#random.pick(this.#recent);
@@ -55,14 +55,20 @@ export class Repeating {
     return spec;
   }
 
-  /** What a simulated module puts out depends on its name, so its name is a part of its work. */
+  /**
+   * Caches some modules. A simulated module's output depends on its name, so the name goes into its
+   * environment and thus its cache key.
+   */
   #maybeCached(module: ModuleSpec): ModuleSpec {
     return module.effectful || !this.#random.chance(this.#mix.cacheRate)
       ? module
       : { ...module, cache: true, env: { ...module.env, NAME: module.name } };
   }
 
-  /** @param known runs that were answered, newest last; grows. @param again has a key for one more request. */
+  /**
+   * @param known The acknowledged runs, newest last. New reruns are appended.
+   * @param newKey Returns a new request key.
+   */
   start(clients: readonly SimClient[], known: KnownRun[], newKey: () => string): void {
     if (this.#mix.rerunEveryMs === 0) return;
     this.#cluster.kernel.after(this.#random.exponential(this.#mix.rerunEveryMs), undefined, () => {
@@ -73,7 +79,7 @@ export class Repeating {
     });
   }
 
-  /** Asked twice under one key, at two nodes: one run, whoever answers. */
+  /** Sends the same rerun to two nodes with one key, which must create only one run. */
   #rerun(client: SimClient, before: KnownRun, key: string, known: KnownRun[]): void {
     const failedOnly = this.#random.chance(this.#mix.failedOnlyRate);
     for (const node of [

@@ -1,7 +1,7 @@
 /**
- * Clients outside the cluster: they submit random pipelines at random nodes, try again elsewhere under the same request
- * key when no answer comes or when they feel like it, cancel some of their runs, and look at them. Everything that they
- * ask and are told is a history, which is checked at the end (S23).
+ * Simulated clients. They submit random pipelines to random nodes, retry elsewhere with the same
+ * request key (after a timeout or at random), and cancel and read their runs. Their history is
+ * checked at the end (S23).
  */
 import type { CellState } from '../../src/core/cell/state/state.ts';
 import type { RunSpec } from '../../src/core/cell/spec/types.ts';
@@ -24,32 +24,44 @@ import type { Prng } from '../kernel/prng.ts';
 import type { SimNode } from '../sim-node.ts';
 
 export interface WorkloadMix {
-  /** Mean ms between two new runs, of all clients together. */
+  /** Mean interval in ms between two new runs, across all clients. */
   readonly submitEveryMs: number;
   readonly cancelRate: number;
-  /** A client asks another node after this long without an answer. */
+  /** A client tries another node after waiting this long for a reply. */
   readonly answerTimeoutMs: number;
-  /** Runs submitted in all. */
+  /** Maximum total number of runs. */
   readonly runsMax: number;
   readonly pipelines: PipelineMix;
-  /** What clients do beside submitting and cancelling. @default nothing */
+  /**
+   * Client activity besides submitting and cancelling.
+   * @default none
+   */
   readonly curiosity?: CuriosityMix;
-  /** How runs stand beside each other, and who pauses them. @default all alike, nobody */
+  /**
+   * Scheduling policies and pauses.
+   * @default none
+   */
   readonly policies?: PolicyMix;
   /** Probability that a module has checkpoints. @default 0 */
   readonly checkpointRate?: number;
-  /** Work that is asked for again. @default none */
+  /**
+   * Repeated submits and reruns.
+   * @default none
+   */
   readonly repeats?: RepeatMix;
 }
 
 export interface CuriosityMix {
-  /** Mean ms between two reads, of all clients together. */
+  /** Mean interval in ms between two reads, across all clients. */
   readonly readEveryMs: number;
-  /** Share of the reads that are linearizable, at any node; the others are local ones at the client's own node. */
+  /**
+   * Fraction of reads that are linearizable and go to any node. The rest are local reads on the
+   * client's own node.
+   */
   readonly strongRate: number;
-  /** Probability that a request is made at two nodes at once. */
+  /** Probability that a request is sent to two nodes at once. */
   readonly twiceRate: number;
-  /** Probability that a request which was answered is made once more later. */
+  /** Probability that an answered request is sent again later. */
   readonly againRate: number;
   /** Probability that a client waits for the end of its run. */
   readonly resultRate: number;
@@ -64,13 +76,13 @@ export const CURIOSITY: CuriosityMix = {
 };
 
 const CLIENTS = 6;
-/** Requests under way; a client waits before it makes another one. */
+/** Maximum number of unanswered submits. No new run is submitted at this limit. */
 const OPEN_MAX = 50;
-/** Tries of one cancel. */
+/** Maximum number of attempts for one cancel. */
 const CANCELS_MAX = 5;
-/** Reads are of one of the newest runs, so that each is looked at often while it moves. */
+/** Reads target one of this many newest runs, so that each run is read often while it changes. */
 const READ_AMONG = 4;
-/** Mean wait before a request is made again, or a run is cancelled. */
+/** Mean delay before an answered request is repeated or its run is cancelled. */
 const SECOND_THOUGHT_MS = 1000;
 const RETRY_MS = 200;
 
@@ -79,7 +91,10 @@ interface Request {
   readonly key: string;
   readonly spec: RunSpec;
   attempt: number;
-  /** Asked since all were; a client that gets no answer would otherwise ask the same dead node for minutes, by bad luck. */
+  /**
+   * The nodes tried in the current round. Without this, an unlucky client could keep trying one
+   * dead node for minutes.
+   */
   readonly asked: Set<SimNode>;
   answered: boolean;
 }
@@ -99,7 +114,7 @@ export class Workload {
   readonly #checkpoints: Prng;
   readonly #pausing: Pausing | undefined;
   readonly #repeating: Repeating | undefined;
-  /** Runs whose end somebody waits for, and at which process. */
+  /** The runs that clients are waiting for, each with the node process that they wait on. */
   readonly #waits = new Set<{
     readonly node: SimNode;
     readonly boot: number;
@@ -112,7 +127,7 @@ export class Workload {
   answered = 0;
   retries = 0;
   cancels = 0;
-  /** Answers with a final refusal, by code. */
+  /** Number of permanent rejections, by error code. */
   readonly refused = new Map<string, number>();
 
   constructor(cluster: Cluster, mix: WorkloadMix, random: Prng) {
@@ -146,7 +161,7 @@ export class Workload {
     return this.#open.size;
   }
 
-  /** What clients asked and were told so far. */
+  /** The client history so far. */
   get history(): Recorder['events'] {
     return this.#recorder.events;
   }
@@ -158,7 +173,10 @@ export class Workload {
     if (this.#mix.curiosity !== undefined) this.#look(this.#mix.curiosity);
   }
 
-  /** One small run, submitted at this node and nowhere else. @returns whether it was answered, to be asked later. */
+  /**
+   * Submits one small run to this node only.
+   * @returns A function that reports whether it was accepted.
+   */
   probe(node: SimNode): () => boolean {
     const { checkers } = this.#cluster;
     const key = this.#newKey();
@@ -188,30 +206,33 @@ export class Workload {
     return requestKey(WALL_EPOCH_MS + this.#cluster.kernel.now, this.#random);
   }
 
-  /** No new runs; requests under way are still tried again until they are answered. */
+  /** Stops submitting new runs. Unanswered requests are still retried until they are answered. */
   stop(): void {
     this.#stopped = true;
     this.#pausing?.stop();
     this.#repeating?.stop();
   }
 
-  /** Of runs and of the queue, that somebody was told of. */
+  /** Number of acknowledged pauses of runs and of the queue. */
   get pauses(): number {
     return this.#pausing?.pauses ?? 0;
   }
 
-  /** Finished runs that were run once more. */
+  /** Number of reruns of finished runs. */
   get reruns(): number {
     return this.#repeating?.reruns ?? 0;
   }
 
-  /** Whoever waits for the end of all work resumes what stands still, and puts again what may be lost. */
+  /**
+   * Resumes everything that is paused and uploads bundles that may be lost. Called while waiting
+   * for all runs to end.
+   */
   resumeAll(state: CellState, nodes: readonly SimNode[]): void {
     this.#pausing?.resumeAll(state, nodes);
     for (const node of nodes) bringAgain(node);
   }
 
-  // ── Submits ────────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Submits ────────────────────────────────────────────────────────────────────────────────────
 
   #next(): void {
     this.#after(this.#random.exponential(this.#mix.submitEveryMs), () => {
@@ -261,7 +282,7 @@ export class Workload {
     again(asked ? this.#mix.answerTimeoutMs * this.#random.between(0.8, 1.2) : RETRY_MS);
   }
 
-  /** Any node, but none a second time before all were asked. */
+  /** Picks a random node, without repeating one until all have been tried. */
   #another({ asked }: Request): SimNode {
     const { nodes } = this.#cluster;
     if (asked.size === nodes.length) asked.clear();
@@ -271,7 +292,10 @@ export class Workload {
     return node;
   }
 
-  /** @returns false if the node is down, or has no room for what comes with the run. */
+  /**
+   * Sends a submit.
+   * @returns false if the node is down or has no disk space for the run's files.
+   */
   #ask(request: Request, node: SimNode, failed: () => void = () => {}): boolean {
     if (!bring(node, request.spec)) return false;
     return request.client.submit(node, request.spec, request.key, (error, value) => {
@@ -306,7 +330,7 @@ export class Workload {
     if (!client.result(node, known, () => this.#waits.delete(wait))) this.#waits.delete(wait);
   }
 
-  /** Runs whose end somebody still waits for, at a node that has lived since. */
+  /** Returns the runs that clients are still waiting for on a node that has not restarted since. */
   waiting(): string[] {
     return [...this.#waits]
       .filter(({ node, boot }) => node.boot === boot && node.state !== 'down')
@@ -323,9 +347,12 @@ export class Workload {
     this.#open.delete(request);
   }
 
-  // ── Cancels and reads ──────────────────────────────────────────────────────────────────────────────────────────
+  // ── Cancels and reads ──────────────────────────────────────────────────────────────────────────
 
-  /** Until a node says that the run has ended, or the client gives up: then nobody promised anything. */
+  /**
+   * Retries a cancel until it gets a final reply or runs out of attempts, in which case its outcome
+   * is unknown.
+   */
   #cancel(client: SimClient, known: KnownRun, attempt: number): void {
     this.cancels += 1;
     this.unwanted.add(known.runId);
@@ -356,15 +383,15 @@ export class Workload {
     });
   }
 
-  /** The node that this client prefers: two neighbours share one. */
+  /** Returns the client's preferred node. Two consecutive clients share one. */
   #homeOf(client: SimClient): SimNode {
     const { nodes } = this.#cluster;
     return nodes[Math.floor(this.#clients.indexOf(client) / 2) % nodes.length]!;
   }
 
-  // ── S23 ────────────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── S23 ────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Once the cluster rests: what its state says of each run that a client was told of, as a last linearizable read. */
+  /** Records a final linearizable read of every acknowledged run, once the cluster is idle. */
   lookAtAll(state: CellState): void {
     for (const { runId } of this.#known) {
       if (!runId.endsWith(`-${state.cellId}`)) continue;
@@ -381,7 +408,7 @@ export class Workload {
     }
   }
 
-  /** Whether there is an order in which all that the clients were told makes sense. */
+  /** Checks that the client history is linearizable, and reports S23 if it is not. */
   checkHistory(): HistoryVerdict {
     const verdict = checkHistory(this.#recorder.events);
     if (verdict.verdict === 'violation') this.#cluster.report('S23', verdict.problems[0] ?? '');
@@ -398,7 +425,7 @@ export class Workload {
   }
 }
 
-/** Trying again would give the same answer. */
+/** Whether a retry would get the same error. */
 function isFinalRefusal(error: SkeinError): boolean {
   return (
     error.code !== 'NO_LEADER' &&
@@ -409,7 +436,7 @@ function isFinalRefusal(error: SkeinError): boolean {
   );
 }
 
-/** UUIDv7: the cell reads from it how old a request is. */
+/** Returns a UUIDv7, from which the cell derives the request's age. */
 function requestKey(wallMs: number, random: Prng): string {
   const digits = (count: number): string =>
     Array.from({ length: count }, () => random.int(0, 15).toString(16)).join('');
