@@ -1,17 +1,17 @@
-/** Goal: whoever reads the number of an invariant in a report finds it on the protocol page, with the file that checks it. */
+/** Checks that the invariants page lists every ID that the simulator reports, with its checker. */
 import assert from 'node:assert/strict';
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'node:test';
 import { repository } from './support/pages.ts';
 
-const page = readFileSync(path.join(repository, 'docs/internals/protocol.md'), 'utf8');
+const page = readFileSync(path.join(repository, 'docs/internals/invariants.md'), 'utf8');
 const rows = Array.from(
   page.matchAll(/^\| ((?:[SLT]\d+(?:, )?)+) \| .* \| (.*) \|$/gm),
   ([, numbers = '', files = '']) => ({ numbers: numbers.split(', '), files }),
 );
 
-test('the page has each invariant that is reported, and no other', () => {
+test('the page lists exactly the invariants that the simulator reports', () => {
   const reported = globSync('sim/**/*.ts', { cwd: repository }).flatMap((file) =>
     Array.from(
       readFileSync(path.join(repository, file), 'utf8').matchAll(/'([SLT]\d{1,2})'/g),
@@ -24,7 +24,7 @@ test('the page has each invariant that is reported, and no other', () => {
   );
 });
 
-test('the files that check them exist', () => {
+test('the listed checkers exist', () => {
   for (const { files } of rows)
     for (const [, name = ''] of files.matchAll(/`([^`]+)`/g))
       assert.ok(

@@ -151,8 +151,8 @@ test('commands that are named exist, with their flags', async (t) => {
   }
 });
 
-test('docs/dependencies.md and package.json name the same packages', () => {
-  const page = pages.find(({ file }) => file === 'docs/dependencies.md')?.prose ?? '';
+test('the dependencies page and package.json name the same packages', () => {
+  const page = pages.find(({ file }) => file === 'docs/internals/dependencies.md')?.prose ?? '';
   const [installed = '', bundled = ''] = page.split('\n## In the bundle\n');
   const namesIn = (text: string): string[] =>
     text
