@@ -1,6 +1,7 @@
 /**
- * Makes `dist/`: code by esbuild, with all packages in it, and the types of the library by tsc. Runs on any Node.js that can
- * run npm, since `npm pack` and an installation from a Git address start it on whatever there is.
+ * Builds `dist/`. esbuild bundles the code with all its packages, and tsc emits the library's
+ * types. This script must run on any Node.js that can run npm, because `npm pack` and installing
+ * from a Git URL use the system's version.
  */
 import { spawnSync } from 'node:child_process';
 import {
@@ -20,7 +21,10 @@ import { noticesOf } from './notices.mjs';
 const root = path.dirname(path.dirname(fileURLToPath(import.meta.url)));
 const dist = path.join(root, 'dist');
 
-/** Each is a file in `dist/` of its own: what people start or import, and what `src/programs.ts` starts by its path. */
+/**
+ * The entry points in `dist/`: the files that users run or import, and the programs that
+ * `src/programs.ts` starts by path.
+ */
 const entries = {
   node: 'src/node.ts',
   library: 'src/index.ts',
@@ -34,9 +38,10 @@ const entries = {
 };
 
 /**
- * Modules are bundled by esbuild at submit. Its package cannot be in the bundle, and as a dependency it would have npm warn
- * of its install script, which only saves a few milliseconds a start. So its JavaScript lies in `dist/`, and finds the binary
- * in one of the optional dependencies, which have no scripts.
+ * Copies esbuild's JavaScript into `dist/`, because Skein needs it to bundle modules at submission.
+ * esbuild cannot itself be bundled, and as a dependency it would make npm warn about its install
+ * script, which saves only a few milliseconds per start. The copy finds its binary in the optional
+ * dependencies, which have no scripts.
  *
  * @type {import('esbuild').Plugin}
  */
@@ -57,7 +62,9 @@ rmSync(dist, { recursive: true, force: true });
 await bundle();
 writeTypes();
 
-/** A clean clone that is packed has no tools yet; one that was updated may lack a package that is new since. */
+/**
+ * Installs the build tools. A clean clone has none, and an updated clone may lack a new package.
+ */
 function installTools() {
   const quietly = ['--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error'];
   const isHere = (/** @type {string} */ name) =>
@@ -82,7 +89,8 @@ async function bundle() {
     format: 'esm',
     define: { SKEIN_BUILT: 'true' },
     minifySyntax: true,
-    // V8 keeps the text of all code, with two bytes a letter where one comment of a file is not Latin-1. Names stay, for stacks.
+    // V8 keeps all source text in memory, at two bytes per character if a file has any non-Latin-1
+    // comment. Identifiers are kept for stack traces.
     minifyWhitespace: true,
     lineLimit: 200,
     logLevel: 'warning',
@@ -98,14 +106,18 @@ async function bundle() {
   ];
   writeFileSync(path.join(dist, 'NOTICES.txt'), noticesOf(root, inputs));
   chmodSync(path.join(dist, 'node.js'), 0o755);
-  // Imports are evaluated in their order: an old Node.js hears what it lacks before anything else of the library runs.
+  // Imports are evaluated in order, so an old Node.js reports the version error before any library
+  // code runs.
   writeFileSync(
     path.join(dist, 'index.js'),
     "import './supported.js';\nexport * from './library.js';\n",
   );
 }
 
-/** Only the declarations that `index.d.ts` leads to: none of them names a package that is not installed. */
+/**
+ * Emits only the declarations that are reachable from `index.d.ts`. None of those refers to a
+ * package that is not installed with Skein.
+ */
 function writeTypes() {
   const all = path.join(dist, 'all-types');
   run(process.execPath, [

@@ -1,16 +1,18 @@
-/** The licences of the packages that are in the bundle: most of them ask that their text goes along. */
+/** Collects the licences of the bundled packages. Most require their text to be distributed. */
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 
 /**
+ * Returns the text of NOTICES.txt.
+ *
  * @param {string} root
- * @param {readonly string[]} files in the bundle, relative to it
+ * @param {readonly string[]} files The bundled files, relative to `root`.
  */
 export function noticesOf(root, files) {
   const folders = new Set(
     files.flatMap((file) => /^(?:.*\/)?node_modules\/(?:@[^/]+\/)?[^/]+(?=\/)/.exec(file) ?? []),
   );
-  /** Names of packages by text: many share one. @type {Map<string, string[]>} */
+  /** Package names by licence text, which many packages share. @type {Map<string, string[]>} */
   const byText = new Map();
   for (const folder of [...folders].toSorted()) {
     const { name, version, license } = JSON.parse(

@@ -1,4 +1,7 @@
-/** The page of a node: its program, one style sheet and a document, each also as browsers take them compressed. */
+/**
+ * Builds the web UI: its scripts, style sheet and HTML, each also precompressed with Brotli and
+ * gzip.
+ */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { brotliCompressSync, gzipSync } from 'node:zlib';
@@ -6,12 +9,15 @@ import { build } from 'esbuild';
 import { buildLivePage, buildSimulator, buildSimulatorStyle } from './simulator.mjs';
 
 const PROGRAM = 'src/web/main.tsx';
-/** A longer file is kept compressed only: the simulator would be half of all, in a form that no browser asks for. */
+/**
+ * Longer files are stored only in compressed form. The uncompressed simulator would be half of the
+ * total, and no browser requests it.
+ */
 const PLAIN_LENGTH_MAX = 200_000;
 
 /**
- * Parts that are loaded when they are needed have all of the first page in common: so esbuild makes one file of that, which
- * comes at once, and not one for each set of parts that share something.
+ * Makes every lazily loaded chunk import the main program. esbuild then emits the whole first page
+ * as one shared file, instead of one file for each set of chunks that share code.
  *
  * @type {import('esbuild').Plugin}
  */
@@ -37,8 +43,8 @@ const firstPageInOne = {
 
 /**
  * @param {string} root
- * @param {string} folder for the files
- * @returns {Promise<string[]>} what is in the bundle, relative to the root
+ * @param {string} folder The output directory.
+ * @returns {Promise<string[]>} The bundled files, relative to `root`.
  */
 export async function buildPage(root, folder) {
   const [simulator, live] = [await buildSimulator(root, folder), await buildLivePage(root)];
@@ -68,7 +74,7 @@ export async function buildPage(root, folder) {
     metafile: true,
     write: false,
   });
-  // The program itself only imports what it has in common with its late parts, which is all of it.
+  // The entry point is only a stub that imports the shared chunk, which contains the whole program.
   const [stub, { imports }] = Object.entries(metafile.outputs).find(
     ([, { entryPoint }]) => entryPoint === PROGRAM,
   );

@@ -1,11 +1,12 @@
-/** The simulator for browsers: a program for a thread of its own, and a page that has all in one file. */
+/** Builds the browser simulator: a Web Worker script and a standalone HTML page. */
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { build } from 'esbuild';
 
 /**
- * The node with simulated machines around it. It is asked for when somebody opens the simulator.
+ * Bundles the node code with its simulated hosts. The web UI loads it when a user opens the
+ * simulator.
  *
  * @param {string} root
  * @param {string} folder
@@ -36,7 +37,7 @@ export async function buildSimulator(root, folder) {
 }
 
 /**
- * Its looks, which nobody else needs.
+ * Builds the simulator's style sheet, which no other view needs.
  *
  * @param {string} root
  * @param {string} folder
@@ -56,8 +57,9 @@ export async function buildSimulatorStyle(root, folder) {
 }
 
 /**
- * A page without a cluster behind it. Whoever saves it puts the program above into it (`src/web/simulator/save.tsx`,
- * `sim/html/live.ts`), which the package then has once.
+ * Builds the standalone page, which needs no cluster. The worker script is inserted when the page
+ * is saved (`src/web/simulator/save.tsx`, `sim/html/live.ts`), so the package contains it only
+ * once.
  *
  * @param {string} root
  */

@@ -1,6 +1,7 @@
 /**
- * What files do to everything else: a run of one module, and the loss of the leader, while a file goes from node to node as
- * fast as it can, beside the same without it, in turn in one run. And what the disk alone takes for many small files.
+ * Measures how a file transfer at full speed affects the latency of a one-module run and of a
+ * failover. Rounds with and without the transfer alternate. Also measures the raw cost of writing
+ * many small files.
  */
 import {
   closeSync,
@@ -19,10 +20,13 @@ import { spread, type Spread } from './figures.ts';
 import { noop, spec } from './specs.ts';
 
 export interface LoadFigures {
-  /** Ms from submit to final of a run of one module, at the leader, which sends the file. */
+  /**
+   * The time from submission to completion of a one-module run on the leader, which also sends the
+   * file.
+   */
   readonly idleRunMs: Spread;
   readonly busyRunMs: Spread;
-  /** Ms from the last claim before SIGKILL of the leader to the next one; the others send each other the file. */
+  /** The gap between claims when the leader is killed. The other two nodes transfer the file. */
   readonly idleFailoverMs: Spread;
   readonly busyFailoverMs: Spread;
 }
@@ -70,7 +74,7 @@ export async function measureLoad(
   };
 }
 
-/** The file goes over again and again until `work` has ended. */
+/** Transfers a file repeatedly until `work` has finished. */
 async function during<T>(
   from: BenchNode,
   to: BenchNode,
@@ -94,7 +98,10 @@ async function during<T>(
   }
 }
 
-/** Opened, written, stamped, closed and named, one after the other, not synced: less no program can do for files of their own. */
+/**
+ * Returns the milliseconds that it takes to create, write, timestamp and rename files one by one,
+ * without syncing. This is a lower bound for any program that stores them as separate files.
+ */
 export function measureDisk(files: number, bytes: number): number {
   const folder = mkdtempSync(join(tmpdir(), 'skein-bench-'));
   const content = new Uint8Array(bytes).fill(7);

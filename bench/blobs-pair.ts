@@ -1,6 +1,6 @@
 /**
- * Files between two nodes: a large one, in turn with what two processes move over one bare stream with the same encryption; and
- * many small ones, in turn with one that is as large as all of them.
+ * Measures file transfers between two nodes. A large file is compared with a bare stream that uses
+ * the same encryption, and many small files are compared with one file of the same total size.
  */
 import { measureDisk } from './blobs-load.ts';
 import { BenchCluster, type BenchNode } from './cluster.ts';
@@ -12,21 +12,21 @@ const SMALL_BYTES = 4096;
 
 export interface PairFigures {
   readonly fileBytes: number;
-  /** Megabytes a second. */
+  /** The transfer rate in MB/s. */
   readonly oneToOne: Spread;
   readonly bareStream: Spread;
-  /** Of each round, in percent. */
+  /** The file's rate as a percentage of the bare stream's, per round. */
   readonly share: Spread;
-  /** Of all threads of the process, for one file. */
+  /** The CPU time of all threads of the process, per file. */
   readonly senderCpuMs: Spread;
   readonly receiverCpuMs: Spread;
   readonly smallFiles: number;
   readonly smallMs: Spread;
-  /** One file with as many bytes. */
+  /** The time for one file of the same total size. */
   readonly asOneMs: Spread;
-  /** Of each round, how many times as long the small ones took. */
+  /** The ratio of `smallMs` to `asOneMs`, per round. */
   readonly times: Spread;
-  /** The disk alone, for as many small files. */
+  /** The time to write the same number of small files directly to disk. */
   readonly diskMs: Spread;
 }
 
@@ -114,7 +114,7 @@ async function measureSmall(
   };
 }
 
-/** Cpu time of each since it was asked last, ms. */
+/** Returns each node's CPU time since the previous call, in milliseconds. */
 async function used({ nodes }: BenchCluster): Promise<number[]> {
   return (await Promise.all(nodes.map((node) => node.ask<Usage>({ op: 'usage' })))).map(
     ({ cpuMs }) => cpuMs,

@@ -1,4 +1,7 @@
-/** One file over a line that is slower than two nodes: sources, which are compressed on the way, beside as many bytes that cannot be. */
+/**
+ * Measures a file transfer over a slow link, comparing compressible source code with the same
+ * amount of random bytes.
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -11,7 +14,7 @@ import { SlowLine } from './slow-line.ts';
 export interface SlowLineFigures {
   readonly lineBytesPerSecond: number;
   readonly fileBytes: number;
-  /** Ms until it is there. */
+  /** The time until the file has arrived. */
   readonly randomMs: Spread;
   readonly sourcesMs: Spread;
 }

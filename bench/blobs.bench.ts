@@ -1,6 +1,6 @@
 /**
- * Files among nodes: one for four nodes at once, and what files do to runs and to failover. Over a slow line: sources, which
- * are compressed on their way, beside random bytes.
+ * Measures one file being fetched by four nodes at once, the effect of transfers on runs and
+ * failover, and compression on a slow link.
  */
 import { measureLoad, type LoadFigures } from './blobs-load.ts';
 import { measureSlowLine, type SlowLineFigures } from './blobs-slow.ts';
@@ -13,7 +13,10 @@ const SLOW_BYTES_PER_SECOND = 12_500_000;
 
 export interface BlobFigures {
   readonly fileBytes: number;
-  /** Ms until all four have it, and what its origin sent, in files. */
+  /**
+   * The time until all four nodes have the file. `originSent` counts the copies that the origin
+   * sent.
+   */
   readonly oneToFourMs: Spread;
   readonly originSent: Spread;
   readonly load: LoadFigures;
@@ -39,7 +42,7 @@ export async function measureBlobs(full: boolean): Promise<BlobFigures> {
         ),
       );
       originSent.push(((await origin.ask<number>({ op: 'blobSent' })) - before) / fileBytes);
-      // A gigabyte for each of five nodes.
+      // Free the disk space, which is up to 1 GiB on each of five nodes.
       for (const node of cluster.nodes) await node.ask({ op: 'blobRemove', cids: shared });
     }
   } finally {

@@ -1,4 +1,4 @@
-/** Three nodes on this machine as processes of their own, replicated to all three, fsync on. */
+/** Runs a benchmark cluster on this host, with one process per node and fsync enabled. */
 import { fork, type ChildProcess } from 'node:child_process';
 import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -37,7 +37,8 @@ export class BenchNode {
     this.init = init;
     this.#child = fork(program, [JSON.stringify(init)], {
       stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
-      // Reading the sources is most of a start, and `failover` starts a node in every round.
+      // Compiling the sources takes most of a node's startup time, and `failover` starts a node in
+      // every round.
       env: { ...process.env, NODE_COMPILE_CACHE: join(dirname(init.dataDir), 'compiled') },
     });
     this.started = new Promise((resolve, reject) =>
@@ -77,7 +78,10 @@ export class BenchCluster {
   readonly root = mkdtempSync(join(tmpdir(), 'skein-bench-'));
   nodes: BenchNode[] = [];
 
-  /** @param slots of each node, or of all of three. @param labels of each node. */
+  /**
+   * @param slots The slots of each node, or one number for a cluster of three.
+   * @param labels The labels of each node.
+   */
   async start(
     slots: number | readonly number[],
     labels: readonly Readonly<Record<string, string>>[] = [],
@@ -110,7 +114,7 @@ export class BenchCluster {
     });
   }
 
-  /** Every node is a voter and follows the same leader. */
+  /** Waits until the cluster has all its voters and every node follows the same leader. */
   async ready(): Promise<void> {
     const deadline = performance.now() + READY_MS;
     for (;;) {
@@ -152,7 +156,7 @@ export class BenchCluster {
     return this.nodes.find((node) => node !== leader)!;
   }
 
-  /** Starts a killed node again on its disk. */
+  /** Restarts a killed node with its existing data directory. */
   async restart(node: BenchNode): Promise<void> {
     const other = this.nodes.find((candidate) => candidate !== node)!;
     const again = this.#launch(node.init.name, [await addressOf(other)], node.init.slots);
@@ -160,7 +164,9 @@ export class BenchCluster {
     await again.started;
   }
 
-  /** Size of its log as it lies on the disk; without what a snapshot has made superfluous. */
+  /**
+   * Returns the size of the node's log on disk, without the segments that a snapshot has replaced.
+   */
   logBytes(node: BenchNode): number {
     const files = readdirSync(node.init.dataDir, { recursive: true, withFileTypes: true }).filter(
       (file) => file.isFile() && file.name.startsWith('log-'),

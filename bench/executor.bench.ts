@@ -1,6 +1,6 @@
 /**
- * One executor on this machine, without a cluster: no-op functions registered in this process, no-op functions through
- * the pooled processes, `run: true` as real commands. Prints a line of JSON, then the same for people.
+ * Measures one executor without a cluster, running registered functions, functions in pooled
+ * processes and `run: true` commands. Prints one line of JSON and then a table.
  *
  *     node bench/executor.bench.ts [--count 20000]
  */
@@ -15,11 +15,11 @@ import { createExecutor, type ProcessExecutor } from '../src/io/executor/node/ex
 import type { Execution } from '../src/ports/executor.ts';
 
 export interface ExecutorFigures {
-  /** UNDER_WAY at once, as many slots would be. */
+  /** The rates with `UNDER_WAY` concurrent executions. */
   readonly registeredPerSecond: number;
   readonly pooledPerSecond: number;
   readonly commandsPerSecond: number;
-  /** One at a time. */
+  /** The latencies with one execution at a time. */
   readonly pooledMs: number;
   readonly commandMs: number;
 }
@@ -80,7 +80,7 @@ function once(executor: ProcessExecutor, action: ModuleAction): Promise<Outcome>
   });
 }
 
-/** @returns executions per second. */
+/** Returns the number of executions per second. */
 async function rate(
   executor: ProcessExecutor,
   action: ModuleAction,

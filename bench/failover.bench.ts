@@ -1,6 +1,6 @@
 /**
- * From the last claim before the leader is lost to the next claim committed after, as a surviving node sees it. A round
- * takes about three seconds: one of work, the loss, and the return of the node. So `--full` takes two minutes.
+ * Measures the gap between the last claim before the leader is lost and the first claim after it,
+ * as a surviving node sees them. A round takes about three seconds, so `--full` takes two minutes.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { BenchCluster } from './cluster.ts';
@@ -8,14 +8,17 @@ import { spread, spreadText, type Spread } from './figures.ts';
 import { pause, spec } from './specs.ts';
 import { within } from './within.ts';
 
-/** 20 ms modules on a few slots: claims come every few milliseconds, so the gap is the failover and little else. */
+/**
+ * With 20 ms modules on a few slots, claims are only milliseconds apart, so the gap is almost
+ * entirely failover time.
+ */
 const SLOTS = 4;
 const MODULES = 4000;
 const NEXT_CLAIM_MS = 30_000;
 const ROUND_MS = 120_000;
 
 export interface FailoverFigures {
-  /** Milliseconds. */
+  /** The gaps in milliseconds. */
   readonly killed: Spread;
   readonly stopped: Spread;
 }
@@ -66,7 +69,7 @@ export async function loseLeader(
   return gap;
 }
 
-/** Claims come in order of the log; the loss is the one long silence among them. */
+/** Returns the longest gap between consecutive claims, which is the failover. */
 function largestGap(claims: readonly number[]): number {
   let gap = 0;
   for (let position = 1; position < claims.length; position += 1)

@@ -1,4 +1,4 @@
-/** How figures are reported: least, middle and most, since one number hides the noise of the machine. */
+/** Summarises measurements as a range, because a single number would hide the host's noise. */
 
 export interface Spread {
   readonly min: number;

@@ -1,7 +1,7 @@
 /**
- * Very many small files through a whole run: one module leaves them, the next one takes them on another node, and they are
- * downloaded. What counts beside the time is what the nodes are meanwhile: how long the event loop is held, since
- * heartbeats wait for it, and what memory it takes.
+ * Sends many small files through a run: one module produces them, a second consumes them on another
+ * node, and they are then downloaded. Besides the duration, it measures each node's memory and its
+ * longest event loop stall, which delays heartbeats.
  */
 import { spawn } from 'node:child_process';
 import { readdirSync } from 'node:fs';
@@ -16,11 +16,11 @@ import { spec } from './specs.ts';
 
 const MIB = 1024 * 1024;
 const SAMPLE_MS = 250;
-/** In folders of so many. */
+/** The number of files per directory. */
 const PER_FOLDER = 1000;
 const cli = fileURLToPath(new URL('../src/node.ts', import.meta.url));
 
-/** Of one node, through one part of the run. */
+/** The load on one node during one phase of the benchmark. */
 export interface Strain {
   readonly loopMs: number;
   readonly cpuMs: number;
@@ -30,14 +30,16 @@ export interface Strain {
 export interface FilesPart {
   readonly name: string;
   readonly ms: number;
-  /** Of the node that makes them, and of the one that takes them. */
+  /** The load on the producing node and on the consuming node. */
   readonly strain: readonly Strain[];
 }
 
 export interface FilesFigures {
   readonly files: number;
   readonly parts: readonly FilesPart[];
-  /** That began while it ran: 0 = the leader stayed. */
+  /**
+   * The number of terms that started during the benchmark. It is 0 if the leader did not change.
+   */
   readonly terms: number;
 }
 
@@ -120,7 +122,7 @@ async function download(
   const found = readdirSync(out, { recursive: true, withFileTypes: true }).filter((entry) =>
     entry.isFile(),
   ).length;
-  // Those, the sum, and run.json.
+  // The download also contains `sum` and run.json.
   if (code !== 0 || found !== files + 2)
     throw new Error(`download ended with ${code}, and ${found} files are there`);
 }

@@ -1,6 +1,6 @@
 /**
- * What a node of three costs while there is nothing to do: `dist/node.js` with the default timings, looked at from
- * outside, through `/proc` and `ss`. Nobody asks the nodes anything meanwhile.
+ * Measures the cost of an idle node in a cluster of three. It runs `dist/node.js` with the default
+ * timing and observes it through `/proc` and `ss`, without sending any requests.
  */
 import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -9,26 +9,28 @@ import { Cluster } from '../test/e2e/support/cluster.ts';
 import { markedProcesses, skip } from '../test/e2e/support/processes.ts';
 import type { TestNode } from '../test/e2e/support/test-node.ts';
 
-/** Ethernet, IPv4, and TCP with time stamps. */
+/** The size of the Ethernet, IPv4 and TCP headers, including TCP timestamps. */
 const HEADER_BYTES = 66;
 
 export interface Memory {
-  /** Resident, as `ps` shows it. */
+  /** The resident memory, as `ps` shows it. */
   readonly rssMb: number;
-  /** Of that what is no file: the rest is the program `node`, which all such processes of a machine share. */
+  /**
+   * The anonymous part of `rssMb`. The rest is the `node` binary, which all its processes share.
+   */
   readonly ownMb: number;
 }
 
 export interface IdleNode {
   readonly role: 'leader' | 'follower';
-  /** Of one core, with the processes that the node keeps running. */
+  /** The percentage of one core, including the node's child processes. */
   readonly cpuPercent: number;
-  /** How often a thread of these was given a processor. */
+  /** How often the threads of these processes were scheduled. */
   readonly wakesPerSecond: number;
   readonly node: Memory;
-  /** The processes that it keeps running, together. */
+  /** The total memory of the node's long-lived child processes. */
   readonly kept: Memory;
-  /** Sent and received on all its connections; null where there is no `ss`. */
+  /** The traffic in both directions on all connections, or null if `ss` is not installed. */
   readonly traffic: Traffic | null;
 }
 
@@ -41,11 +43,11 @@ interface Traffic {
 export interface IdleFigures {
   readonly restedSeconds: number;
   readonly seconds: number;
-  /** The leader first; none where there is no `/proc`. */
+  /** The nodes, leader first. It is empty without `/proc`. */
   readonly nodes: readonly IdleNode[];
 }
 
-/** Counters of one node, which only rise. */
+/** The cumulative counters of one node. */
 interface Reading {
   readonly atMs: number;
   readonly cpuMs: number;
@@ -54,8 +56,9 @@ interface Reading {
 }
 
 /**
- * @param restMs until the measurement begins: V8 gives back what the start took only after some seconds of quiet.
- * @param program the `node.js` of another build.
+ * @param restMs The delay before measuring. V8 releases its startup memory only after some idle
+ * seconds.
+ * @param program The `node.js` file of another build to measure.
  */
 export async function measureIdle(
   restMs: number,
@@ -112,7 +115,8 @@ function pidsOf({ mark }: TestNode): number[] {
 
 function read(node: TestNode): Reading {
   const sockets = socketsOf(node.pid);
-  // In ns; `stat` counts ticks of 10 ms, of which an idle node has one a second.
+  // `schedstat` counts nanoseconds. `stat` counts ticks of 10 ms, and an idle node uses only about
+  // one per second.
   const threads = pidsOf(node).flatMap((pid) =>
     readdirSync(`/proc/${pid}/task`).map((thread) =>
       readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'latin1').split(' ').map(Number),
@@ -129,7 +133,7 @@ function read(node: TestNode): Reading {
 function socketsOf(pid: number): Reading['sockets'] {
   const { status, stdout } = spawnSync('ss', ['-tinpH'], { encoding: 'utf8' });
   if (status !== 0) return undefined;
-  // The figures of a socket stand in an indented line below it.
+  // `ss` prints each socket's counters on an indented line below it.
   const own = stdout
     .split(/\n(?=\S)/)
     .filter((socket) => socket.includes(`pid=${pid},`))

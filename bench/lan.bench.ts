@@ -1,6 +1,6 @@
 /**
- * How many real nodes one machine carries in one cluster: `dist/node.js` with the default timings, some more at each step,
- * until a step does not come about. Each step executes a command for each slot.
+ * Measures how many real nodes one host can run in one cluster. It adds `dist/node.js` processes
+ * with the default timing in steps, until a step fails. Each step runs one command per slot.
  */
 import { cpus } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -12,17 +12,17 @@ const QUIET_MS = 5000;
 
 export interface LanStep {
   readonly nodes: number;
-  /** Of all processors, while the nodes have nothing to do. */
+  /** The utilisation of all CPUs while the nodes are idle. */
   readonly busyPercent: number;
-  /** Nodes that executed something of the run. */
+  /** The number of nodes that ran at least one module. */
   readonly worked: number;
-  /** Rises with each election. */
+  /** The Raft term, which rises with each election. */
   readonly term: number;
 }
 
 export interface LanFigures {
   readonly steps: readonly LanStep[];
-  /** Why the next step did not come about; '' when all did. */
+  /** The reason why the next step failed, or '' if all steps succeeded. */
   readonly end: string;
 }
 
@@ -43,7 +43,8 @@ export async function measureLan(sizes: readonly number[]): Promise<LanFigures> 
 async function growTo(cluster: Cluster, nodes: number): Promise<LanStep> {
   const first = cluster.node('n0');
   const bootstrap = [`127.0.0.1:${await cluster.port('n0')}`];
-  // One after the other: a start takes a processor for seconds, which each machine of a LAN has for itself.
+  // Start the nodes one at a time. Each start uses a CPU for seconds, and on a real LAN each node
+  // has its own.
   for (let at = cluster.alive.length; at < nodes; at += 1) {
     const node = await cluster.launch(`n${at}`, { bootstrap });
     await until(`node ${at + 1} joins`, () => node.event('session-opened'));

@@ -1,4 +1,7 @@
-/** Submit to final of a run of one no-op module, and the time a step takes in a chain. */
+/**
+ * Measures the time from submission to completion of a run with one no-op module, and the time per
+ * module in a chain.
+ */
 import { BenchCluster, type BenchNode } from './cluster.ts';
 import { spread, spreadText, type Spread } from './figures.ts';
 import { noop, spec } from './specs.ts';
@@ -6,11 +9,11 @@ import { noop, spec } from './specs.ts';
 const CHAIN = 100;
 
 export interface LatencyFigures {
-  /** Milliseconds. */
+  /** The run latencies in milliseconds. */
   readonly leader: Spread;
   readonly follower: Spread;
   readonly http: Spread;
-  /** Milliseconds a step of a chain of dependent modules. */
+  /** The milliseconds per module in a chain of dependent modules. */
   readonly chainStep: Spread;
 }
 
@@ -41,7 +44,7 @@ export async function measureLatency(rounds: number): Promise<LatencyFigures> {
   }
 }
 
-/** POST, then the run's event stream until it is final. */
+/** Submits runs over HTTP, and follows each one's event stream until it has finished. */
 async function overHttp(node: BenchNode, rounds: number): Promise<number[]> {
   const { httpUrl } = await node.started;
   const body = JSON.stringify({ spec: spec(1, noop) });

@@ -1,13 +1,16 @@
 /**
- * How long the event loop is held at most, in cpu time of its thread: a machine that is busy with other things, and delays
- * everything, does not count. A timer looks each millisecond; between two looks lies what held the loop, and little else.
+ * Measures the longest stall of the event loop. It samples the thread's CPU time every millisecond,
+ * so delays that are caused by other processes do not count.
  */
 export class LoopWatch {
   #longestMs = 0;
   #before = process.threadCpuUsage();
   #watching = false;
 
-  /** Since the last call; the first one only begins to look, since looking costs something. */
+  /**
+   * Returns the longest stall since the previous call. Sampling has a cost, so it starts only with
+   * the first call.
+   */
   longestMs(): number {
     if (!this.#watching) {
       this.#before = process.threadCpuUsage();

@@ -1,20 +1,23 @@
 /**
- * How long the event loop of a leader is held at most, by what people do with large runs: heartbeats wait behind it. One
- * node, with a client in another process; ms of cpu of its main thread. `node bench/loop.bench.ts [modules…]`
+ * Measures how long operations on large runs stall the leader's event loop, and with it the
+ * heartbeats. It uses one node and a client in another process, and reports the main thread's CPU
+ * time.
+ *
+ *     node bench/loop.bench.ts [modules…]
  */
 import { get, request, type IncomingMessage } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { BenchCluster, type BenchNode } from './cluster.ts';
 import type { Usage } from './node-program.ts';
 
-/** Who follow the run that is cancelled. */
+/** The number of clients that watch the run while it is cancelled. */
 const READERS = 50;
-/** A run of this label is executed by nobody. */
+/** A command of realistic length. It never runs, because the node has no slots. */
 const COMMAND = 'python3 convert.py --in part.csv --out part.parquet';
 
 export interface LoopFigures {
   readonly modules: number;
-  /** Longest that the loop was held, ms of cpu, by what was done. */
+  /** The longest event loop stall for each operation, in milliseconds of CPU time. */
   readonly holdMs: Readonly<Record<string, number>>;
   readonly rssMiB: number;
 }
@@ -63,7 +66,7 @@ async function measure(modules: number): Promise<LoopFigures> {
   }
 }
 
-/** Reads all of it, and keeps none. */
+/** Reads and discards the response to a GET request. */
 async function read(url: string): Promise<void> {
   const response = await new Promise<IncomingMessage>((resolve, reject) =>
     get(url, { agent: false }, resolve).once('error', reject),

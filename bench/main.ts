@@ -1,7 +1,12 @@
 /**
- * `npm run bench [-- NAME…] [--full]`: measures and prints figures for people, then one line of JSON for each bench.
- * Without names all of them run small, in about three minutes (six when others keep the machine busy); `--full` takes the sizes that docs/performance.md quotes.
- * `--peer bullmq`: throughput and latency in turn with BullMQ on a Redis of its own; says what is missing, installs nothing.
+ * Runs benchmarks, and prints a table and one line of JSON for each.
+ *
+ *     npm run bench [-- NAME…] [--full] [--peer bullmq]
+ *
+ * Without names, all benchmarks run at a small size, which takes three to six minutes. `--full`
+ * uses the sizes that docs/performance.md quotes. `--peer bullmq` alternates the throughput and
+ * latency rounds with BullMQ on a private Redis server. It reports missing programs and installs
+ * nothing.
  */
 import { parseArgs } from 'node:util';
 import { loadavg, cpus, totalmem } from 'node:os';

@@ -1,7 +1,7 @@
 /**
- * Recorded workflows as real runs: three node processes, every commit fsynced three times, each module a registered
- * function that waits for its recorded time, scaled so that the median task takes 20 ms. What a scheduler costs shows
- * at this scale, and the work itself costs no cpu that nodes on one machine would take from each other.
+ * Runs recorded workflows on real node processes with fsync enabled. Each module is a registered
+ * function that sleeps for its recorded time, scaled so that the median task takes 20 ms. This
+ * scale exposes the scheduler's overhead, and sleeping keeps the nodes from competing for CPU.
  */
 import type { ModuleSpec, RunSpec } from '../src/core/cell/spec/types.ts';
 import { BenchCluster } from './cluster.ts';
@@ -13,20 +13,25 @@ const MEDIAN_TASK_MS = 20;
 export interface Executed {
   readonly graph: string;
   readonly slots: number;
-  /** Factor on recorded times. */
+  /** The factor that is applied to the recorded durations. */
   readonly scale: number;
-  /** From the Submit to the end as the client sees it; the shortest of the rounds. */
+  /** The time from submission to completion as the client sees it, in the fastest round. */
   readonly executedMs: number;
   readonly executedOverHlfet: number;
   readonly executedOverLb: number;
-  /** What it took longer than `hlfet`, for each module on the longest chain of the graph. */
+  /**
+   * The time in excess of the HLFET schedule, divided by the length of the graph's longest chain.
+   */
   readonly overMsPerLevel: number;
 }
 
 export interface ExecuteOptions {
-  /** Slots of each node. */
+  /** The number of slots on each node. */
   readonly nodes: readonly number[];
-  /** Graphs that would take longer are left out: a few have a median of milliseconds beside tasks of minutes. */
+  /**
+   * Graphs that would take longer than this are skipped. A few mix a median of milliseconds with
+   * tasks of minutes.
+   */
   readonly longestMs: number;
   readonly rounds: number;
 }
@@ -35,7 +40,7 @@ function scaleOf(durationsMs: Float64Array): number {
   return MEDIAN_TASK_MS / durationsMs.toSorted()[durationsMs.length >> 1]!;
 }
 
-/** Needs come before what needs them. */
+/** Returns the length of the longest chain. The modules must be in topological order. */
 function levelsOf({ modules }: Workload): number {
   const levels: number[] = [];
   for (const { needs } of modules)
@@ -57,7 +62,7 @@ function runOf({ graph, modules, durationsMs }: Workload, scale: number): RunSpe
   };
 }
 
-/** One cluster for all graphs, each graph alone on it. */
+/** Runs the graphs one after another on a single cluster. */
 export async function executeAll(
   workloads: readonly Workload[],
   { nodes, longestMs, rounds }: ExecuteOptions,

@@ -1,23 +1,24 @@
 /**
- * Recorded workflows with the files that they moved, planned for three nodes on a network of 1 Gbit/s, on which each node
- * receives one file after the other: with a planner that takes no heed of files, and with the one of a leader, which knows
- * what the network gives. Made cases beside them: where files are large and work is short, and where all want one node.
+ * Plans recorded workflows with their file transfers, for three nodes on a 1 Gbit/s network where
+ * each node receives one file at a time. It compares a planner that ignores transfers ("blind")
+ * with the leader's planner, which knows the bandwidth. Synthetic cases add large files with short
+ * tasks, and many tasks that prefer one node.
  */
 import { readFileSync } from 'node:fs';
 import type { Carried } from '../src/core/plan/preview/simulated-files.ts';
 import { planSchedule, type Scheduled } from '../src/core/plan/preview/schedule.ts';
 import { spreadSlots, type Workload } from './makespan.bench.ts';
 
-/** 1 Gbit/s without what the protocols take. */
+/** The payload rate of a 1 Gbit/s link, after protocol overhead. */
 export const NETWORK_BYTES_PER_SECOND = 117_000_000;
-/** Graphs that move less tell nothing. */
+/** Graphs that transfer fewer bytes than this are skipped, because transfers barely affect them. */
 const BYTES_MIN = 100_000_000;
 
 export interface FilesRow {
   readonly graph: string;
   readonly slots: number;
   readonly mib: number;
-  /** Seconds from the start to the end, and MiB that went over the network. */
+  /** The makespan in seconds and the data transferred in MiB, for each planner. */
   readonly blindSeconds: number;
   readonly plannedSeconds: number;
   readonly blindMovedMib: number;
@@ -45,7 +46,7 @@ interface Recorded {
   };
 }
 
-/** Files with the same maker and the same takers are one. */
+/** Returns a workflow's files, merging those with the same producer and consumers. */
 function filesOf(text: string): Carried[] {
   const { tasks = [], files = [] } = (JSON.parse(text) as Recorded).workflow?.specification ?? {};
   const makers = new Map(
@@ -78,7 +79,7 @@ export function withFiles(graphs: readonly (Workload & { readonly file: URL })[]
     .filter(({ files }) => files.reduce((sum, { bytes }) => sum + bytes, 0) >= BYTES_MIN);
 }
 
-/** Not recorded anywhere: what large files do to short work. */
+/** Returns synthetic workloads that combine large files with short tasks. */
 export function madeCases(): FilesWorkload[] {
   const gib = 1024 ** 3;
   const module = (needs: readonly number[]): Scheduled => ({

@@ -1,7 +1,7 @@
 /**
- * Recorded workflows of other engines on so many slots over three nodes: what a leader plans, beside the lower bound and a
- * published greedy schedule (`hlfet`), and what a cluster then does. Planned means the leader's own planner and reducer,
- * without disk and network.
+ * Schedules recorded workflows of other engines on three nodes, and compares the makespan with the
+ * lower bound and a published greedy schedule (HLFET). "Planned" uses the leader's planner and
+ * reducer without disk or network, and "executed" uses a real cluster.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { planSchedule, type Scheduled } from '../src/core/plan/preview/schedule.ts';
@@ -15,7 +15,10 @@ const NODES = 3;
 const SLOTS = [4, 16];
 const TASKS_MIN = 20;
 
-/** One graph on so many slots. Ms at the recorded speed; ratios are 1 for as good as the one below the line. */
+/**
+ * The result for one graph and slot count. Times are at the recorded speed, and a ratio of 1
+ * matches the reference.
+ */
 export interface MakespanRow {
   readonly graph: string;
   readonly tasks: number;
@@ -28,21 +31,21 @@ export interface MakespanRow {
 }
 
 export interface MakespanFigures {
-  /** Why there are no rows, or ''. */
+  /** The reason why the benchmark was skipped, or ''. */
   readonly skipped: string;
   readonly rows: readonly MakespanRow[];
   readonly meanOverHlfet: number;
   readonly worstOverHlfet: number;
   readonly meanOverLb: number;
   readonly worstOverLb: number;
-  /** With the files that they moved. */
+  /** The same graphs, planned with their file transfers. */
   readonly files: readonly FilesRow[];
-  /** Those that were run as well. */
+  /** The graphs that were also run on a real cluster. */
   readonly executed: readonly Executed[];
   readonly executedMeanOverHlfet: number;
   readonly executedWorstOverHlfet: number;
   readonly overMsPerLevel: Spread;
-  /** Over hlfet, with all slots on one node. */
+  /** The executed makespan relative to HLFET, with all slots on one node. */
   readonly alone: Spread;
   readonly aloneOverMsPerLevel: Spread;
 }
@@ -52,7 +55,9 @@ interface Reference {
   readonly ref: Readonly<Record<string, { readonly lb: number; readonly hlfet: number }>>;
 }
 
-/** A graph with exact run times; a file would round them to milliseconds. */
+/**
+ * A recorded workflow with its exact durations, which a pipeline file would round to milliseconds.
+ */
 export interface Workload {
   readonly graph: string;
   readonly modules: readonly Scheduled[];
@@ -61,7 +66,10 @@ export interface Workload {
   readonly file: URL;
 }
 
-/** Every graph with enough tasks to fill the slots; none where the recorded workflows are not at hand. */
+/**
+ * Returns every recorded workflow with enough tasks to fill the slots, or none if the fixtures are
+ * missing.
+ */
 export function workloads(): Workload[] {
   if (!existsSync(folder)) return [];
   const read = (name: string): string => readFileSync(new URL(name, folder), 'utf8');
@@ -86,7 +94,7 @@ export function workloads(): Workload[] {
     });
 }
 
-/** 16 over three nodes: 6, 5, 5. */
+/** Distributes slots evenly over the nodes. For example, 16 becomes 6, 5 and 5. */
 export function spreadSlots(slots: number): number[] {
   return Array.from({ length: NODES }, (_, n) => Math.ceil((slots - n) / NODES));
 }
@@ -108,14 +116,16 @@ export function planAll(graphs: readonly Workload[]): MakespanRow[] {
         hlfetMs: hlfet * 1000,
         plannedMs: rounded(makespanMs, 1),
         plannedOverLb: rounded(makespanMs / 1000 / lb, 4),
-        // The reference is given in whole ms.
+        // The reference is rounded to whole milliseconds.
         plannedOverHlfet: rounded(Math.round(makespanMs) / 1000 / hlfet, 4),
       };
     }),
   );
 }
 
-/** @param full run every graph that takes less than 20 s; else those below one second. */
+/**
+ * @param full Whether to execute every graph that takes less than 20 s, instead of less than 1 s.
+ */
 export async function measureMakespan(full: boolean): Promise<MakespanFigures> {
   const graphs = workloads();
   const rows = planAll(graphs);
@@ -148,7 +158,7 @@ export async function measureMakespan(full: boolean): Promise<MakespanFigures> {
   };
 }
 
-/** One graph may be at hand in several versions of the format. */
+/** Removes duplicates, because a graph may be recorded in several versions of the format. */
 function distinct(graphs: readonly Workload[]): Workload[] {
   const seen = new Set<string>();
   return graphs.filter(({ modules, reference }) => {

@@ -1,6 +1,6 @@
 /**
- * A program that embeds a node, as a bench drives it: one process a node, a no-op function registered, commands over IPC.
- * What is measured inside it is what a library client in a node's process sees.
+ * Embeds one node with a few registered functions, and takes commands from a benchmark over IPC.
+ * Its measurements are those of a library client in the node's process.
  */
 import { randomBytes } from 'node:crypto';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
@@ -28,11 +28,17 @@ export interface ProgramInit {
 
 export type ProgramCommand =
   | { readonly id: number; readonly op: 'status' }
-  /** Submits and waits, `rounds` times one after the other; answers with the ms of each. */
+  /**
+   * Submits a run and waits for it, `rounds` times in sequence. Replies with each duration in
+   * milliseconds.
+   */
   | { readonly id: number; readonly op: 'run'; readonly spec: RunSpec; readonly rounds: number }
-  /** Submits and waits; answers with what became of it. */
+  /** Submits a run and waits for it. Replies with the finished run. */
   | { readonly id: number; readonly op: 'runOnce'; readonly spec: RunSpec }
-  /** `runs` runs of `modules` modules of the kind `action`, at most `atOnce` under way; made here, so that nothing of it comes over IPC. Answers with the ms of all. */
+  /**
+   * Completes `runs` runs of `modules` no-op modules, at most `atOnce` at a time, and replies with
+   * the total milliseconds. The spec is built here, so that IPC is not measured.
+   */
   | {
       readonly id: number;
       readonly op: 'many';
@@ -40,20 +46,25 @@ export type ProgramCommand =
       readonly modules: number;
       readonly atOnce: number;
     }
-  /** Begins a cpu profile of this process; ends it and writes it to a file. */
+  /** `profile` starts a CPU profile of this process, and `profileEnd` writes it to a file. */
   | { readonly id: number; readonly op: 'profile' }
   | { readonly id: number; readonly op: 'profileEnd'; readonly file: string }
-  /** Submits one run that no node can execute. */
+  /** Submits a run that no node can execute. */
   | { readonly id: number; readonly op: 'submitIdle'; readonly modules: number }
-  /** What this process has used since it was asked last. */
+  /** Replies with this process's resource usage since the previous request. */
   | { readonly id: number; readonly op: 'usage' }
-  /** Submits only. */
+  /** Submits a run without waiting for it. */
   | { readonly id: number; readonly op: 'submit'; readonly spec: RunSpec }
-  /** Starts to collect the stamps (wall ms) at which modules are claimed, as this node sees them. */
+  /**
+   * Starts recording the wall time of every claim that this node sees. `claims` returns those
+   * times.
+   */
   | { readonly id: number; readonly op: 'watch' }
   | { readonly id: number; readonly op: 'claims' }
   | { readonly id: number; readonly op: 'cancelAll' }
-  /** Stores so many files of random bytes, or one of sources, which can be compressed; answers with their names. */
+  /**
+   * Stores files of random bytes, or one compressible file of source code. Replies with their CIDs.
+   */
   | {
       readonly id: number;
       readonly op: 'blobPut';
@@ -61,21 +72,24 @@ export type ProgramCommand =
       readonly bytes: number;
       readonly sources?: boolean;
     }
-  /** Fetches blobs, all at once; answers with ms. */
+  /** Fetches the blobs concurrently. Replies with the duration in milliseconds. */
   | { readonly id: number; readonly op: 'blobFetch'; readonly cids: readonly string[] }
-  /** Those of them that are on the node. */
+  /** Deletes those of the blobs that this node has. */
   | { readonly id: number; readonly op: 'blobRemove'; readonly cids: readonly string[] }
-  /** Bytes of blobs sent to other nodes so far. */
+  /** Replies with the number of blob bytes sent to other nodes so far. */
   | { readonly id: number; readonly op: 'blobSent' };
 
 export interface Usage {
   readonly cpuMs: number;
-  /** Longest that the event loop was held, ms of cpu: what the machine did for others does not count. Up to 1 ms too much. */
+  /**
+   * The longest event loop stall in milliseconds of CPU time, so other processes do not affect it.
+   * It can be up to 1 ms too high.
+   */
   readonly loopMs: number;
   readonly rssBytes: number;
 }
 
-// As `skein up` does.
+// Use the same garbage collector settings as `skein up`.
 weighBuffersWithHeap();
 const init = JSON.parse(process.argv[2]!) as ProgramInit;
 const node = await createNode({
@@ -93,14 +107,14 @@ const node = await createNode({
   modules: {
     noop: () => undefined,
     pause: () => new Promise((resolve) => setTimeout(resolve, 20)),
-    // A timer takes whole milliseconds: half of them go up, half down.
+    // Timers take whole milliseconds. Rounding to the nearest one keeps the total unbiased.
     sleep: ({ env }) => {
       const ms = Math.round(Number(env['MS']));
       return ms === 0 ? undefined : new Promise((resolve) => setTimeout(resolve, ms));
     },
   },
 });
-// A node of a bench is killed, and would never write it.
+// Write the compile cache now, because benchmark nodes are killed and never exit normally.
 flushCompileCache();
 const claims: number[] = [];
 const watch = new LoopWatch();
@@ -150,7 +164,7 @@ async function* randomPieces(bytes: number): AsyncGenerator<Uint8Array> {
     yield randomBytes(Math.min(left, PIECE_BYTES));
 }
 
-/** What this program is written in, again and again. */
+/** Yields Skein's own source files, repeated up to the given size. */
 async function* sourcePieces(bytes: number): AsyncGenerator<Uint8Array> {
   const folder = new URL('../src/', import.meta.url);
   const files = (await readdir(folder, { recursive: true }))
@@ -163,7 +177,7 @@ async function* sourcePieces(bytes: number): AsyncGenerator<Uint8Array> {
   }
 }
 
-/** As the CLI sends small files. */
+/** Stores small files in packs, as the CLI does. */
 async function putSmall({
   files,
   bytes,

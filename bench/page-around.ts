@@ -1,4 +1,7 @@
-/** What the page costs and says while things happen: on a slow computer, in many tabs, with a long log, when the leader is killed. */
+/**
+ * Measures the web UI on a slow computer, in many tabs, with a long log, and when the leader is
+ * killed.
+ */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
@@ -12,16 +15,16 @@ import { within } from './within.ts';
 export interface AroundSizes {
   readonly logMiB: number;
   readonly tabs: number;
-  /** Leaders that are killed, each of three nodes that are started for it. */
+  /** The number of leaders to kill, each in a new cluster of three nodes. */
   readonly kills: number;
 }
 
-/** So long it is looked at what open tabs cost. */
+/** How long the node's CPU usage is measured while the tabs are open. */
 const WATCHED_MS = 3000;
 const LINE = 'a line of a long log that says something each time, and a bit more';
 const FOLDER = new URL('../dist/web/', import.meta.url).pathname;
 const MIB = 2 ** 20;
-/** The middle of a long log is not kept. */
+/** The line to search for. It is near the start, because the middle of a long log is dropped. */
 const LOOKED_FOR = 1000;
 
 export async function lookAround(
@@ -59,7 +62,7 @@ function kbOf(files: readonly string[]): number {
   return files.reduce((sum, name) => sum + statSync(join(FOLDER, name)).size / 1000, 0);
 }
 
-/** In one browser, which has few connections for all of them. */
+/** Opens many tabs in one browser context, where they share a few connections. */
 async function openTabs(visitor: Visitor, node: BenchNode, count: number): Promise<void> {
   const { url, ms } = visitor;
   const tabs = await visitor.browser.newContext();
@@ -88,7 +91,7 @@ async function openTabs(visitor: Visitor, node: BenchNode, count: number): Promi
   await tabs.close();
 }
 
-/** A module that has printed much: from the click on it to its last line. */
+/** Measures the time from clicking a module with a long log until its last line is shown. */
 async function readLog(visitor: Visitor, node: BenchNode, mib: number): Promise<void> {
   const lines = Math.ceil((mib * MIB) / (LINE.length + 10));
   const command = `awk 'BEGIN { for (i = 1; i <= ${lines}; i++) printf "%9d ${LINE}\\n", i }'`;
@@ -134,7 +137,7 @@ async function heapOf(page: Page): Promise<Record<string, number>> {
   return Object.fromEntries(metrics.map(({ name, value }) => [name, value]));
 }
 
-/** Three nodes; the page is that of one that does not lead. */
+/** Kills the leader of three nodes, and measures how soon a follower's web UI shows it. */
 export async function watchLeaderDie({ browser, ms }: Visitor): Promise<void> {
   const cluster = new BenchCluster();
   try {

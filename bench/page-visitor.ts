@@ -1,12 +1,18 @@
-/** A browser for a node: each view is opened as somebody would who follows a link to it, and what that takes is noted. */
+/**
+ * Opens views of a node's web UI in a browser, as a user who follows a link would, and records the
+ * timings.
+ */
 import type { Browser, Page } from 'playwright-core';
 import { within } from './within.ts';
 
-/** Many times what a busy machine needs: who waits longer waits for nothing. */
+/** The timeout for each step. It is many times what a busy host needs. */
 export const PAGE_MS = 60_000;
 const WORDS_MS = 2000;
 
-/** What is measured of the page alone, with the most that it should be, ms where nothing else is said. */
+/**
+ * The budgets for measurements that involve no large run, in milliseconds unless the name gives a
+ * unit.
+ */
 export const aroundGoals = {
   'files of the page in the package, KB': 1500,
   'first page, brotli KB': 30,
@@ -24,7 +30,7 @@ export const aroundGoals = {
   'leader killed, the next one said after': 2000,
 } as const;
 
-/** The same of a run. */
+/** The budgets for measurements on a large run, in milliseconds. */
 export const runGoals = {
   'run opened': 500,
   'run opened, a sixth of the cpu': 2000,
@@ -41,16 +47,19 @@ export const runGoals = {
   'table, loop of the node held': 20,
 } as const;
 
-/** Of a run with ten times as many modules: it opens, and nothing hangs. */
+/** From this size on, a run only has to open without blocking the page (`hugeGoals`). */
 export const HUGE_MODULES = 100_000;
 export const hugeGoals = { 'run opened': 3000, 'longest task while it is looked at': 200 } as const;
 
 export type Measured = keyof typeof aroundGoals | keyof typeof runGoals;
 
-/** How often the cpu of a small computer fits into this one's. */
+/** The CPU throttling factor that imitates a slow computer. */
 export const SLOWER = 6;
 
-/** Notes when each thing was in the document first, ms since the address was opened, and tasks that people would notice. */
+/**
+ * A page script that records long tasks, and when each element first appears, in milliseconds since
+ * navigation.
+ */
 const WATCH = `
   globalThis.seen = {};
   globalThis.longTasks = [0];
@@ -74,7 +83,10 @@ const WATCH = `
     for (const { duration } of list.getEntries()) longTasks.push(duration);
   }).observe({ type: 'longtask' });`;
 
-/** The value of an expression in the page. @throws with what the page shows instead, when there is none in time. */
+/**
+ * Evaluates an expression in the page.
+ * @throws On timeout, with the text that the page shows.
+ */
 export function valueOf<T>(page: Page, what: string, expression: string, ms = PAGE_MS): Promise<T> {
   return within(ms, `${what} on ${page.url()}`, page.evaluate<T>(expression), async () => {
     const text = within(WORDS_MS, 'its text', page.evaluate<string>('document.body.innerText'));
@@ -85,7 +97,9 @@ export function valueOf<T>(page: Page, what: string, expression: string, ms = PA
   });
 }
 
-/** An expression that is there when the condition holds, after a frame in which it does. */
+/**
+ * Returns an expression for a promise that resolves in the first frame in which `condition` holds.
+ */
 export function once(condition: string, value = 'performance.now()'): string {
   return `new Promise((resolve) => {
     const look = () => (${condition} ? resolve(${value}) : requestAnimationFrame(look));
@@ -93,18 +107,18 @@ export function once(condition: string, value = 'performance.now()'): string {
   })`;
 }
 
-/** When it was seen first, ms since the address was opened. */
+/** Returns when an element first appeared, in milliseconds since navigation. */
 export function when(page: Page, what: string): Promise<number> {
   return valueOf(page, what, once(`seen.${what}`, `seen.${what}`));
 }
 
-/** The value that this share of all keeps. */
+/** Returns the quantile `share` of the values, rounded. */
 function rank(values: readonly number[], share: number): number {
   const sorted = values.toSorted((a, b) => a - b);
   return Math.round(sorted[Math.floor(share * sorted.length)] ?? Number.NaN);
 }
 
-/** Of these the slow ones are felt. */
+/** Whether a measurement is of a frequent event, where users notice the slowest cases. */
 const isOften = (what: Measured): boolean => /a frame$|an event shown/.test(what);
 
 export class Notes {
@@ -114,7 +128,7 @@ export class Notes {
     this.#values.set(what, [...(this.#values.get(what) ?? []), ...values]);
   }
 
-  /** Median; of what happens often, what 95 of 100 keep. */
+  /** The median of each measurement, or the 95th percentile for frequent events. */
   get all(): Readonly<Partial<Record<Measured, number>>> {
     return Object.fromEntries(
       [...this.#values].map(([what, values]) => [what, rank(values, isOften(what) ? 0.95 : 0.5)]),
@@ -126,9 +140,9 @@ export class Visitor {
   readonly browser: Browser;
   readonly url: string;
   readonly ms = new Notes();
-  /** How long the page's main thread was at work, ms of cpu: what the machine did for others does not count. */
+  /** The CPU time of the page's main thread, which other processes do not affect. */
   readonly cpuMs = new Notes();
-  /** Requests to other hosts than the node, and errors in the console. */
+  /** The number of console errors and of requests to hosts other than the node. */
   strays = 0;
 
   constructor(browser: Browser, url: string) {
@@ -136,7 +150,10 @@ export class Visitor {
     this.url = url;
   }
 
-  /** @param until one of the things that are watched for. @param slower how many times slower the cpu is made. */
+  /**
+   * @param until The element to wait for, as named in `WATCH`.
+   * @param slower The CPU throttling factor.
+   */
   async open(path: string, until: string, what?: Measured, slower = 1): Promise<Page> {
     const page = await this.browser.newPage({ viewport: { width: 1200, height: 800 } });
     const tools = await page.context().newCDPSession(page);
@@ -154,7 +171,7 @@ export class Visitor {
     this.ms.note(what, at);
     const { metrics } = await tools.send('Performance.getMetrics');
     const seconds = metrics.find(({ name }) => name === 'TaskDuration')?.value ?? Number.NaN;
-    // A slower cpu is made by waiting within the tasks.
+    // Throttling inflates task durations, so CPU time is recorded only without it.
     if (slower === 1) this.cpuMs.note(what, 1000 * seconds);
     return page;
   }

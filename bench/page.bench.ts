@@ -1,6 +1,9 @@
 /**
- * The page of a node in a real browser: how soon it is there, how quick it stays with a large run, and what it costs. Against
- * goals, since what people feel as waiting is the same on every machine. `node bench/page.bench.ts [modules…]`
+ * Measures the web UI in a real browser: its load time, its responsiveness with a large run, and
+ * its cost to the node. Results are compared with fixed budgets, because the delay that users
+ * notice is the same on every computer.
+ *
+ *     node bench/page.bench.ts [modules…]
  */
 import { chromium, type Browser, type Page } from 'playwright-core';
 import type { ModuleAction, RunSpec } from '../src/core/cell/spec/types.ts';
@@ -24,27 +27,30 @@ import { noop, pause, spec } from './specs.ts';
 import { within } from './within.ts';
 
 const SLOTS = 100;
-/** Of 20 ms each: at most a thousand modules a second. */
+/** The number of concurrent modules. At 20 ms each, at most 1,000 finish per second. */
 const AT_ONCE = 20;
 const STEPS = ['fetch', 'cut', 'draw', 'pack'];
 const SCROLLED_FRAMES = 90;
-/** How many modules are done, as the page says. */
+/** An expression for the number of finished modules that the page shows. */
 const DONE = `Number(document.querySelector('.filters .done')?.textContent.replaceAll(/\\D/g, '') ?? 0)`;
-/** A run takes a millisecond a module where nothing else is going on. */
+/** Returns the timeout for a run. On an idle host, a run takes about 1 ms per module. */
 const runMs = (modules: number): number => PAGE_MS + 10 * modules;
-/** Without them Chromium asks hosts of its maker. */
+/** These flags keep Chromium from contacting Google's servers. */
 const QUIET = ['--disable-background-networking', '--disable-component-update', '--disable-sync'];
 const AROUND: AroundSizes = { logMiB: 64, tabs: 10, kills: 1 };
 
 export interface PageFigures {
-  /** 0: of the page alone. */
+  /** The size of the run, or 0 for the measurements that involve no large run. */
   readonly modules: number;
   readonly ms: Visitor['ms']['all'];
   readonly cpuMs: Visitor['cpuMs']['all'];
   readonly strays: number;
 }
 
-/** Calls \`step\` once a frame for as long as it is true, and gives the time between frames. */
+/**
+ * Returns an expression that evaluates `step` once per frame while it is true, and resolves to the
+ * gaps between frames.
+ */
 const frames = (step: string): string => `new Promise((resolve) => {
   const gaps = [];
   let before;
@@ -57,7 +63,7 @@ const frames = (step: string): string => `new Promise((resolve) => {
   requestAnimationFrame(frame);
 })`;
 
-/** Each view of a run that has ended. */
+/** Opens and measures each view of a finished run. */
 async function look(visitor: Visitor, run: string): Promise<void> {
   for (const [view, until, what] of [
     ['steps', 'card', 'steps drawn'],
@@ -79,7 +85,10 @@ async function look(visitor: Visitor, run: string): Promise<void> {
   await slow.close();
 }
 
-/** @returns ms from each key to the end of the frame that shows what it did. */
+/**
+ * Types into the filter, and returns the milliseconds from each key press to the end of the next
+ * frame.
+ */
 async function type(page: Page, text: string): Promise<number[]> {
   await valueOf(
     page,
@@ -95,7 +104,7 @@ async function type(page: Page, text: string): Promise<number[]> {
   return valueOf<number[]>(page, 'keys', once(`keys.length >= ${text.length}`, 'keys'));
 }
 
-/** Somebody watches while a thousand modules a second end. */
+/** Measures the page of a live run in which 1,000 modules finish per second. */
 async function follow(visitor: Visitor, node: BenchNode, run: RunSpec): Promise<void> {
   const all = run.modules.length;
   const limit = runMs(all);
@@ -105,7 +114,7 @@ async function follow(visitor: Visitor, node: BenchNode, run: RunSpec): Promise<
     node.ask<{ readonly runId: string }>({ op: 'submit', spec: run }),
   );
   const { url, ms } = visitor;
-  // It goes on when somebody watches.
+  // Pause the run until the page is open.
   await tell(url, runId, 'pause');
   const page = await visitor.open(`/runs/${runId}`, 'row');
   await valueOf(page, 'what is shown', 'void (globalThis.shown = [])');
@@ -122,10 +131,10 @@ async function follow(visitor: Visitor, node: BenchNode, run: RunSpec): Promise<
   await page.close();
 }
 
-/** How many had ended, as a frame said. */
+/** The number of finished modules that one frame showed. */
 type Shown = readonly [at: number, count: number];
 
-/** @returns of each frame, for how long the first end that it did not show had been there. */
+/** Returns, for each frame, the age of the oldest completion that it did not show yet. */
 function agesOf(shown: readonly Shown[], ends: readonly number[]): number[] {
   return shown.map(([at, count]) => Math.max(0, at - (ends[count] ?? at)));
 }
@@ -138,7 +147,7 @@ async function tell(url: string, run: string, verb: string): Promise<void> {
   if (!ok) throw new Error(`${verb}: ${status}`);
 }
 
-/** Wall times at which modules ended, in their order. */
+/** Returns the wall times at which the run's modules succeeded, in ascending order. */
 async function endsOf(url: string, run: string): Promise<number[]> {
   const events = await fetch(`${url}/api/v1/runs/${run}/events?after=0&final=summary`, {
     headers: { accept: 'text/event-stream' },
@@ -152,7 +161,10 @@ async function endsOf(url: string, run: string): Promise<number[]> {
     .toSorted((a, b) => a - b);
 }
 
-/** Steps of the same width, each module needing one of the step before. */
+/**
+ * Returns a run with layers of equal width, in which each module depends on one of the previous
+ * layer.
+ */
 function runOf(modules: number, action: ModuleAction): RunSpec {
   const width = Math.ceil(modules / STEPS.length);
   const run = spec(modules, action);
@@ -167,7 +179,7 @@ function runOf(modules: number, action: ModuleAction): RunSpec {
   };
 }
 
-/** @returns undefined where there is no Chromium. */
+/** Returns undefined if Chromium is not installed. */
 export async function measurePage(
   sizes: readonly number[],
   rounds: number,

@@ -1,7 +1,7 @@
 /**
- * What a large graph costs before its first claim: how long the reducer works on its Submit, on every node, from its parts
- * as they stand in the log to its records; how long the planner does, on the leader; the longest that each keeps the event
- * loop at a time, and the bytes that each module takes. Without disk and network.
+ * Measures what a large graph costs before its first claim, without disk or network. It times the
+ * reducer, which decodes the submission on every member, and the leader's planner. For each it
+ * reports the total time, the longest slice and the memory per module.
  */
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
@@ -21,9 +21,12 @@ const CLAIMS = 2048;
 
 interface Pieces {
   readonly count: number;
-  /** Longest piece of each round, ms; what else the machine did at that moment and the garbage collector included. */
+  /**
+   * The longest slice of each round, including garbage collection and interference from other
+   * processes.
+   */
   readonly longestMs: Spread;
-  /** Median over the rounds of the piece whose median is the longest, ms: what a piece takes by itself. */
+  /** The highest median duration of any slice across rounds, which filters out that noise. */
   readonly itselfMs: number;
 }
 
@@ -31,20 +34,20 @@ export interface PlanFigures {
   readonly shape: string;
   readonly modules: number;
   readonly needs: number;
-  /** Ms of the leader's loop from the Submit to the first claims, the reducer not counted. */
+  /** The planner's time from the submission to the first claims, excluding the reducer. */
   readonly planMs: Spread;
-  /** Ms of every node's loop from the parts of the Submit to the run. */
+  /** The reducer's time to turn the submission's parts into a run. */
   readonly submitMs: Spread;
   readonly planner: Pieces;
   readonly reducer: Pieces;
-  /** Of the planner, and of the state of the cell with the specification, per module. */
+  /** The memory per module in the planner, and in the cell's state including the run spec. */
   readonly plannerBytes: number;
   readonly stateBytes: number;
 }
 
 type Shape = (count: number, i: number) => number[];
 
-/** Name → needs of module i. */
+/** Maps each shape's name to a function that returns the dependencies of module i. */
 const shapes: Readonly<Record<string, Shape>> = {
   flat: () => [],
   layered: (_, i) => (i < 100 ? [] : [i - 100, i - 100 - (i % 100) + ((i + 1) % 100)]),
@@ -73,7 +76,7 @@ interface Round {
   readonly stateBytes: number;
 }
 
-/** The Submit as the leader writes it into the log. */
+/** Splits a submission into the commands that the leader appends to the log. */
 function partsOf(spec: RunSpec): Command[] {
   const bytes = encodeSpec(spec);
   const parts = Math.ceil(bytes.length / SUBMIT_PART_BYTES);
@@ -87,7 +90,10 @@ function partsOf(spec: RunSpec): Command[] {
   }));
 }
 
-/** As `Applier` does it. @returns the ms of each piece. */
+/**
+ * Applies commands in slices, as `Applier` does, and returns the duration of each slice in
+ * milliseconds.
+ */
 function applyAll(
   state: CellState,
   index: number,
@@ -194,7 +200,7 @@ function pieces(rounds: readonly (readonly number[])[]): Pieces {
   };
 }
 
-/** Heap in use after a collection, where the engine lets itself be asked for one. */
+/** Returns a function that forces a garbage collection and returns the memory in use. */
 function collector(): () => number {
   setFlagsFromString('--expose-gc');
   const collect = runInNewContext('gc') as () => void;

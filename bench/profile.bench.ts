@@ -1,6 +1,6 @@
 /**
- * Where the time goes: a cpu profile of the leader and of a follower during runs of one module, a chain, and one large run.
- * By package or folder, and by function; idle time is left out.
+ * Profiles the CPU of the leader and a follower during one-module runs, a chain and one large run.
+ * It reports the samples by package or directory and by function, excluding idle time.
  */
 import type { Profiler } from 'node:inspector';
 import { mkdirSync, readFileSync } from 'node:fs';
@@ -13,14 +13,14 @@ const SLOTS = 1000;
 
 interface Share {
   readonly where: string;
-  /** Of the samples in which the process was not idle. */
+  /** The percentage of non-idle samples. */
   readonly percent: number;
 }
 
 export interface ProfileFigures {
   readonly work: string;
   readonly node: 'leader' | 'follower';
-  /** Of the time of the profile in which something ran. */
+  /** The percentage of the profile in which the process was not idle. */
   readonly busyPercent: number;
   readonly places: readonly Share[];
   readonly functions: readonly Share[];
@@ -115,7 +115,10 @@ function largest(counts: ReadonlyMap<string, number>, all: number): Share[] {
   }));
 }
 
-/** Functions of the engine and of the system have no file. */
+/**
+ * Returns the package or directory of a function. Built-in functions have no file, so their name is
+ * used.
+ */
 function placeOf(url: string, functionName: string): string {
   const library = /node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(url)?.[1];
   if (library !== undefined) return library;

@@ -1,6 +1,8 @@
 /**
- * How fast one core applies a log: a run is submitted, planned, claimed and finished in batches, without encoding, disk
- * or network. Prints figures, asserts nothing. `node bench/reducer.bench.ts [modules]`
+ * Measures how fast one core applies a log. A run is submitted, planned, claimed and finished in
+ * batches, without encoding, disk or network.
+ *
+ *     node bench/reducer.bench.ts [modules]
  */
 import { apply } from '../src/core/cell/cell.ts';
 import { stateHash, toSections } from '../src/core/cell/snapshot/snapshot.ts';
@@ -100,7 +102,7 @@ class Bench {
     return items;
   }
 
-  /** Claims and finishes until nothing is left. */
+  /** Claims and completes modules until none is left. */
   drive(): void {
     for (let claims = this.plan(); claims.length > 0; claims = this.plan()) {
       const reply = this.enter({ type: 'claimBatch', now: 1, claims });
@@ -123,7 +125,7 @@ function median(values: readonly number[]): number {
   return Number(values.toSorted((a, b) => a - b)[values.length >> 1]!.toFixed(3));
 }
 
-/** Plans the same 300 claims again and again out of 100,000 ready modules. */
+/** Repeatedly plans the same 300 claims out of 100,000 ready modules. */
 function measurePlan(): void {
   const bench = new Bench();
   const modules = Array.from({ length: 100_000 }, (_, i) => ({

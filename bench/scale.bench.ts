@@ -1,31 +1,38 @@
 /**
- * Large work: one run of very many modules, and very many runs at once. What it costs the leader, what it leaves in the log,
- * and how long it holds up the event loops of the three nodes. Submitted by a follower; the cluster is new for each.
+ * Measures one very large run and many concurrent runs: the leader's CPU and memory, the growth of
+ * the log, and event loop stalls on all three nodes. A follower submits the runs, and each case
+ * uses a new cluster.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { BenchCluster, type BenchNode } from './cluster.ts';
 import type { Usage } from './node-program.ts';
 
 const SLOTS = 1000;
-/** Runs under way, where there are many. */
+/** The maximum number of concurrent runs. */
 const AT_ONCE = 100;
-/** After the answer to a Submit, until the leader has planned it. */
+/** The time that the leader is given to plan a run after accepting it. */
 const PLANNED_MS = 1500;
 
 export interface ScaleFigures {
   readonly runs: number;
   readonly modulesOfEach: number;
   readonly modulesPerSecond: number;
-  /** Of the leader: cpu of all its threads, microseconds for each module. */
+  /** The CPU time of all the leader's threads, in microseconds per module. */
   readonly leaderCpuUs: number;
   readonly leaderRssMiB: number;
   readonly logBytesPerModule: number;
-  /** Longest that an event loop was held: while the runs went on, and by the Submit of so many modules that nobody can execute. */
+  /**
+   * The longest event loop stalls during the runs, and during the submission of an equally large
+   * run that no node can execute.
+   */
   readonly runHold: Hold;
   readonly submitHold: Hold;
 }
 
-/** Ms of cpu, the client being the follower that submits. */
+/**
+ * The longest stall on each node, in milliseconds of CPU time. `client` is the follower that
+ * submits.
+ */
 interface Hold {
   readonly leader: number;
   readonly follower: number;

@@ -1,14 +1,17 @@
-/** The processor time of what this process has started. On a busy machine it says more than the clock. */
+/**
+ * Measures the CPU time of this process's descendants. On a busy host it is more reliable than
+ * elapsed time.
+ */
 import { readProcesses } from '../src/io/executor/process/process-table.ts';
 import { textOf } from '../src/io/process-limits.ts';
 
 const TICK_MS = 10;
-/** What is further down counts as this. */
+/** Deeper descendants are counted at this depth. */
 const DEPTH_MAX = 3;
 
 /**
- * @returns ms so far: of the children of this process that have ended; of those that live; of their children; of all below,
- * living or ended. Nothing without /proc.
+ * Returns the cumulative CPU milliseconds of four groups: exited children, live children,
+ * grandchildren, and all deeper descendants. Returns an empty array without /proc.
  */
 export function cpuByDepth(): number[] {
   if (process.platform !== 'linux') return [];
@@ -27,7 +30,7 @@ export function cpuByDepth(): number[] {
   return sums.map((ticks) => ticks * TICK_MS);
 }
 
-/** `ended`: of its children that it has waited for. */
+/** Returns the CPU ticks of a process (`own`) and of the children that it has reaped (`ended`). */
 function ticksOf(pid: number): { readonly own: number; readonly ended: number } {
   const stat = textOf(`/proc/${pid}/stat`);
   const [user = 0, system = 0, childUser = 0, childSystem = 0] = stat

@@ -1,7 +1,8 @@
 /**
- * Commands a second on one node, `run: "true"` in a shell of its own each, beside what people use on one machine: GNU
- * make and GNU parallel with the same shell and as many at once, in turn. Ours are recorded in a synced log, each has a
- * work folder and a process group, and may be cancelled; theirs are not and may not.
+ * Measures `run: "true"` commands per second on one node, alternating with GNU make and GNU
+ * parallel at the same concurrency and with the same shell. Unlike those tools, Skein records each
+ * command in a synced log, and gives it a working directory and a process group that can be
+ * cancelled.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -19,9 +20,12 @@ const FLAGS = '--noprofile --norc -eo pipefail';
 export interface ShellFigures {
   readonly commands: number;
   readonly atOnce: number;
-  /** Commands a second. Peers that are not installed are left out. */
+  /** Commands per second for each tool that is installed. */
   readonly rates: Readonly<Record<string, Spread>>;
-  /** Of all processes, ms a command; ours in parts. Empty without /proc. */
+  /**
+   * The CPU milliseconds per command for each tool, with Skein split by process. It is empty
+   * without /proc.
+   */
   readonly cpuMs: Readonly<Record<string, number>>;
   readonly missing: readonly string[];
 }
@@ -61,7 +65,7 @@ function installed({ command }: Peer): boolean {
   return spawnSync(command, ['--version'], { stdio: 'ignore' }).status === 0;
 }
 
-/** @returns ms. */
+/** Runs the commands with another tool, and returns the elapsed milliseconds. */
 function timed(peer: Peer, commands: number, atOnce: number, folder: string): number {
   const given = peer.arguments(commands, atOnce, folder);
   const began = performance.now();
@@ -83,7 +87,9 @@ export async function measureShell(commands: number, rounds: number): Promise<Sh
   const note = (name: string, ms: number): void =>
     void (rates[name] ??= []).push((commands * 1000) / ms);
   const cpuMs: Record<string, number> = {};
-  /** @param depths of `cpuByDepth`, by the name under which what they used since `before` is told. */
+  /**
+   * Adds the CPU time since `before`. `depths` maps each reported name to an index of `cpuByDepth`.
+   */
   const noteCpu = (before: readonly number[], depths: Readonly<Record<string, number>>): void => {
     const now = cpuByDepth();
     for (const [name, depth] of now.length === 0 ? [] : Object.entries(depths))

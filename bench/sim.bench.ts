@@ -1,6 +1,6 @@
 /**
- * How fast the simulator is (virtual seconds per second of one core under the default mix of faults, all checkers on), where
- * its time goes, and what a quiet cluster sends as it grows.
+ * Measures the simulator's speed on one core, with the default faults and all checkers. It also
+ * reports a CPU profile, and the traffic of idle clusters of several sizes.
  */
 import type { Profiler } from 'node:inspector';
 import { Session } from 'node:inspector/promises';
@@ -10,17 +10,17 @@ import { spread, spreadText, type Spread } from './figures.ts';
 
 const NODES = 5;
 const TOP = 10;
-/** Of one seed, in the goal: an hour of one core covers so many seeds. */
+/** The virtual seconds of faults per seed. */
 const FAULT_SECONDS = 60;
 
 export interface SimFigures {
   readonly seeds: number;
-  /** Of each seed: virtual s, formation and recovery included, per s of this process's cpu. */
+  /** Virtual seconds per CPU second for each seed, including formation and recovery. */
   readonly virtualPerCpuSecond: Spread;
   readonly eventsPerCpuSecond: number;
-  /** Seeds with 60 virtual seconds of faults that an hour of this core covers. */
+  /** The number of seeds that one core completes in an hour. */
   readonly seedsPerHour: number;
-  /** Share of samples by folder or package, largest first. */
+  /** The share of samples by directory or package, largest first. */
   readonly profile: readonly { readonly where: string; readonly percent: number }[];
   readonly traffic: readonly Traffic[];
 }

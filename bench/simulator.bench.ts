@@ -1,6 +1,8 @@
 /**
- * The simulator in a real browser, as people drive it: how soon its cluster stands, and what a picture of 16 virtual ms costs.
- * In ms of cpu of its thread, since what the machine does for others does not count. `node bench/simulator.bench.ts`
+ * Measures the simulator in a real browser: the time to form its cluster, and the cost of one frame
+ * of 16 virtual ms. It reports the worker thread's CPU time, which other processes do not affect.
+ *
+ *     node bench/simulator.bench.ts
  */
 import { globSync, readFileSync } from 'node:fs';
 import { chromium, type Page } from 'playwright-core';
@@ -12,7 +14,7 @@ import { findChromium } from '../test/sim/html/support/chromium.ts';
 const GOAL_STANDS_MS = 1000;
 const GOAL_PICTURE_MS = 4;
 const PICTURE_MS = 16;
-/** What Chromium calls the thread. */
+/** Chromium's name for a Web Worker thread. */
 const THREAD = 'DedicatedWorker';
 
 export interface SimulatorSize {
@@ -22,11 +24,14 @@ export interface SimulatorSize {
 
 export interface SimulatorFigures extends SimulatorSize {
   readonly standsMs: number;
-  /** Median, and what 95 and 99 of 100 keep. */
+  /** The CPU time per frame: the median, 95th and 99th percentile. */
   readonly pictureMs: readonly [number, number, number];
 }
 
-/** Makes `ask`, which gives the answer to one request after the other. */
+/**
+ * A page script that starts the worker and defines `ask`, which sends one request and awaits the
+ * reply.
+ */
 const START = `
   const { program } = JSON.parse(document.querySelector('#simulator').textContent);
   const worker = new Worker(URL.createObjectURL(new Blob([program], { type: 'text/javascript' })));
@@ -35,7 +40,7 @@ const START = `
     worker.postMessage(request);
   });`;
 
-/** Threads of that name below this process, with the cpu that each has had, ms. */
+/** Returns the browser's worker threads, each with its CPU time in milliseconds. */
 function threadsOf(browser: number): Map<string, number> {
   const parentOf = (pid: string): string => {
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
@@ -50,7 +55,7 @@ function threadsOf(browser: number): Map<string, number> {
       const folder = file.slice(0, -'/comm'.length);
       found.set(folder, cpuOf(folder));
     } catch {
-      // It has ended meanwhile.
+      // The thread has exited in the meantime.
     }
   }
   return found;
@@ -98,7 +103,10 @@ async function measure(
   };
 }
 
-/** @returns undefined where there is no Chromium, or no Linux to ask for the time of a thread. */
+/**
+ * Returns undefined without Chromium, or on a system other than Linux, which reports CPU time per
+ * thread.
+ */
 export async function measureSimulator(
   sizes: readonly SimulatorSize[],
   pictures: number,

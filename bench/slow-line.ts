@@ -1,9 +1,9 @@
-/** A line of so many bytes a second, each way, between two processes on this machine: a TCP proxy that takes its time. */
+/** A TCP proxy that limits the bandwidth between two local processes, in each direction. */
 import { createServer, connect, type AddressInfo, type Socket } from 'node:net';
 
-/** Timers come late by about this: so much time of the line may be made up for. */
+/** Timers fire about this late, so the proxy may catch up by this much. */
 const LATE_MS = 2;
-/** What lies in the line, each way. */
+/** The number of bytes that the proxy buffers in each direction. */
 const HELD_BYTES = 64 * 1024;
 
 export class SlowLine {
@@ -12,7 +12,7 @@ export class SlowLine {
   readonly #port: number;
   readonly #bytesPerMs: number;
 
-  /** @param port of 127.0.0.1, where it leads to. */
+  /** @param port The target port on 127.0.0.1. */
   constructor(port: number, bytesPerSecond: number) {
     this.#port = port;
     this.#bytesPerMs = bytesPerSecond / 1000;

@@ -1,6 +1,7 @@
 /**
- * The files beside a pipeline, until the first command starts among them: sent for the first time, unchanged, and with one
- * file changed; beside it `cp -r` of the same folder, and `rsync` where it is installed.
+ * Measures the time until the first command of a pipeline with `source` starts: on the first
+ * upload, with no changes, and with one changed file. It compares this with `cp -r` and, if
+ * installed, `rsync`.
  */
 import { execFile, spawnSync } from 'node:child_process';
 import { appendFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -15,7 +16,6 @@ const PER_FOLDER = 100;
 export interface SourceFigures {
   readonly files: number;
   readonly bytes: number;
-  /** Seconds. */
   readonly parts: readonly { readonly name: string; readonly seconds: number }[];
 }
 
@@ -50,7 +50,10 @@ export async function measureSource(files: number): Promise<SourceFigures> {
   }
 }
 
-/** Mostly small files, as in a repository: 30 KB on average. @returns bytes */
+/**
+ * Creates mostly small files, as in a repository, of 30 KB on average. Returns their total size in
+ * bytes.
+ */
 function makeFolder(folder: string, files: number): number {
   let total = 0;
   for (let i = 0; i < files; i++) {
@@ -67,7 +70,7 @@ function makeFolder(folder: string, files: number): number {
   return total;
 }
 
-/** @returns when the command started, wall ms. */
+/** Runs the pipeline, and returns the wall time at which its command started, in milliseconds. */
 async function startOf(folder: string, dataDir: string, cache: string): Promise<number> {
   const { stdout } = await promisify(execFile)(
     process.execPath,

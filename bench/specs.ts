@@ -1,7 +1,10 @@
-/** Runs as benches submit them. */
+/** Builds the run specs that the benchmarks submit. */
 import type { ModuleAction, ModuleSpec, RunSpec } from '../src/core/cell/spec/types.ts';
 
-/** `count` modules of one kind. `width` > 0: layers so wide, each module needing two of the layer before. */
+/**
+ * Returns a run of `count` identical modules. If `width` is positive, they form layers of that
+ * width, and each module depends on up to two of the previous layer.
+ */
 export function spec(
   count: number,
   action: ModuleAction,

@@ -1,4 +1,7 @@
-/** Modules a second through the whole way: submit, plan, claim, execute, result, three fsynced copies. */
+/**
+ * Measures modules per second end to end: submission, planning, claim, execution and result, with
+ * three synced copies of the log.
+ */
 import { BenchCluster } from './cluster.ts';
 import { spread, spreadText, type Spread } from './figures.ts';
 import { noop, spec } from './specs.ts';
@@ -7,7 +10,7 @@ const SLOTS = 1000;
 
 export interface ThroughputFigures {
   readonly modules: number;
-  /** Modules a second. */
+  /** The rates in modules per second. */
   readonly flat: Spread;
   readonly layered: Spread;
   readonly pooled: Spread;

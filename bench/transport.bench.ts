@@ -1,6 +1,7 @@
 /**
- * The libp2p transport between two processes on loopback: round trip of a small message, by itself and beside bulk, small
- * messages pipelined, bulk. Prints a line of JSON, then the same for people.
+ * Measures the libp2p transport between two processes on loopback: round trips with and without
+ * bulk traffic, pipelined small messages, and bulk throughput. Prints one line of JSON and then a
+ * table.
  *
  *     node bench/transport.bench.ts [--seconds 2]
  */
@@ -18,12 +19,15 @@ import type { Channel, TransportEvents } from '../src/ports/transport.ts';
 export interface TransportFigures {
   readonly roundTripP50Ms: number;
   readonly roundTripP99Ms: number;
-  /** While as much bulk goes to the same peer as it takes: what a heartbeat meets beside a file. */
+  /**
+   * The round trip while bulk data saturates the same connection, as for a heartbeat during a file
+   * transfer.
+   */
   readonly besideBulkP50Ms: number;
   readonly besideBulkP99Ms: number;
-  /** 100-byte messages that made the way there and back, 1000 under way. */
+  /** The rate of echoed 100-byte messages, with 1,000 in flight. */
   readonly echoesPerSecond: number;
-  /** 100-byte messages one way, a batch per event-loop turn. */
+  /** The rate of one-way 100-byte messages, sent in one batch per turn of the event loop. */
   readonly messagesPerSecond: number;
   readonly bulkMegabytesPerSecond: number;
 }
@@ -33,11 +37,11 @@ const UNDER_WAY = 1000;
 const BULK_BYTES = 256 * 1024;
 const BULK_QUEUED_MAX = 8 * 1024 * 1024;
 const ACK_BYTES = 1;
-/** As who sends files looks at its queue. */
+/** How often the bulk queue is refilled, which imitates a node that sends files. */
 const REFILL_MS = 5;
 
 async function open(events: Partial<TransportEvents>): Promise<Libp2pTransport> {
-  // As in the process of a node.
+  // Use the same garbage collector settings as a node.
   weighBuffersWithHeap();
   const transport = await createLibp2pTransport({
     privateKey: await generateKeyPair('Ed25519'),
@@ -62,7 +66,10 @@ async function open(events: Partial<TransportEvents>): Promise<Libp2pTransport> 
   return transport;
 }
 
-/** The other process: echoes `raft`; counts `work` and `bulk` and acks a mark (first byte 1). */
+/**
+ * Runs the remote process. It echoes `raft` messages, and on other channels acknowledges marker
+ * messages (first byte 1).
+ */
 async function serve(): Promise<void> {
   const transport = await open({
     message(from, channel, bytes) {
@@ -74,7 +81,7 @@ async function serve(): Promise<void> {
   process.once('disconnect', () => transport.stop());
 }
 
-/** @param seconds of each of the five measurements. */
+/** @param seconds The duration of each of the five measurements. */
 export function measureTransport(seconds: number): Promise<TransportFigures> {
   return between(async (run) => {
     const trips = await roundTrips(run, seconds);
@@ -91,7 +98,7 @@ export function measureTransport(seconds: number): Promise<TransportFigures> {
   });
 }
 
-/** @returns megabytes a second. */
+/** Returns the bulk throughput in MB/s. */
 export function measureBulk(seconds: number): Promise<number> {
   return between((run) => bulk(run, seconds));
 }
@@ -160,7 +167,7 @@ async function besideBulk(run: Run, seconds: number): Promise<number[]> {
   const timer = setInterval(refill, REFILL_MS);
   const trips = await roundTrips(run, seconds);
   clearInterval(timer);
-  // What is on its way still is not to stand before what is measured next.
+  // Drain the bulk queue, so that it does not delay the next measurement.
   await oneWay(run, 'bulk', BULK_BYTES, 0);
   return trips;
 }
@@ -180,7 +187,10 @@ function echoes(run: Run, seconds: number): Promise<number> {
   });
 }
 
-/** Sends as fast as the queue takes it, then a mark; counts until the mark is acknowledged. */
+/**
+ * Sends as fast as the queue allows and then sends a marker. Returns the messages per second until
+ * the marker is acknowledged.
+ */
 function oneWay(run: Run, channel: Channel, size: number, seconds: number): Promise<number> {
   const message = new Uint8Array(size);
   const mark = new Uint8Array(size).fill(1);

@@ -1,6 +1,8 @@
 /**
- * The write-ahead log on the real disk: records a second in batches of 200, and how long one append takes until it is
- * synced. Prints figures, asserts nothing. `node bench/wal.bench.ts [records] [folder]`, with --json as one line.
+ * Measures the write-ahead log on a real disk: records per second in batches of 200, and the
+ * latency of one synced append.
+ *
+ *     node bench/wal.bench.ts [records] [directory] [--json]
  */
 import fs from 'node:fs';
 import os from 'node:os';
@@ -14,7 +16,7 @@ import { recoverLog } from '../src/runtime/storage/recover.ts';
 
 const BATCH = 200;
 const RECORD_BYTES = 100;
-/** Batches handed over before the first is synced, as a busy leader does. */
+/** The number of batches in flight before the first is synced, as on a busy leader. */
 const AHEAD = 8;
 
 const clock: Clock = {

@@ -1,6 +1,9 @@
-/** No bench waits for ever: what does not come is named. */
-
-/** @param what it is waited for. @param told what else helps to see why it did not come. */
+/**
+ * Awaits a promise with a timeout, so that no benchmark hangs.
+ *
+ * @param what Names the awaited event in the error message.
+ * @param told Returns further diagnostics for the error message.
+ */
 export async function within<T>(
   ms: number,
   what: string,

@@ -1,4 +1,7 @@
-/** What the benches use of BullMQ. It is no dependency of this project: who wants to compare brings it along. */
+/**
+ * The part of BullMQ's API that the benchmarks use. BullMQ is not a dependency of this project, and
+ * must be installed for a comparison.
+ */
 
 export interface Connection {
   readonly host: string;
@@ -47,7 +50,10 @@ export function connectionTo(port: number): Connection {
   return { host: '127.0.0.1', port, maxRetriesPerRequest: null };
 }
 
-/** Something that a comparison needs is not on this machine; the message says how to get it. */
+/**
+ * A program or package that the comparison needs is missing. The message explains how to install
+ * it.
+ */
 export class PeerMissing extends Error {}
 
 /** @throws PeerMissing */

@@ -1,4 +1,6 @@
-/** One of the worker processes of BullMQ: takes modules and runs that do nothing. `node bullmq-worker.ts PORT CONCURRENCY` */
+/**
+ * A BullMQ worker process that runs no-op jobs. Usage: `node bullmq-worker.ts PORT CONCURRENCY`.
+ */
 import { connectionTo, loadBullMq, MODULES, RUNS } from './bullmq-api.ts';
 
 const [port, concurrency] = process.argv.slice(2).map(Number);

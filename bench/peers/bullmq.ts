@@ -1,6 +1,7 @@
 /**
- * The same work on BullMQ: one flow whose parent waits for all modules, three worker processes, one Redis. Measured in the
- * same command as ours, since between two minutes of a shared machine lies a factor of two.
+ * Runs the equivalent workload on BullMQ: one flow whose parent waits for all modules, with three
+ * worker processes and one Redis server. It is measured in the same command as Skein, because a
+ * shared host's speed can vary by a factor of two within minutes.
  */
 import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -20,7 +21,7 @@ const WORKERS = 3;
 const CONCURRENCY = 100;
 const program = fileURLToPath(new URL('bullmq-worker.ts', import.meta.url));
 const opts = { removeOnComplete: true };
-/** Whoever waits for it looks it up once more. */
+/** The parent job is kept, because `waitUntilFinished` looks it up again. */
 const kept = { removeOnComplete: false };
 
 export class BullMqCluster {
@@ -55,7 +56,7 @@ export class BullMqCluster {
     return new BullMqCluster(redis, workers, flows, events);
   }
 
-  /** @returns ms from the call to the end of a parent with so many modules. */
+  /** Returns the milliseconds until a parent job with `modules` children has finished. */
   flat(modules: number): Promise<number> {
     const children = Array.from({ length: modules }, (_, i): FlowJob => ({
       name: `m${i}`,
@@ -66,7 +67,7 @@ export class BullMqCluster {
     return this.#timed({ name: 'run', queueName: RUNS, data: 0, opts: kept, children });
   }
 
-  /** @returns ms of a chain of so many jobs, each waiting for the one before. */
+  /** Returns the milliseconds until a chain of `steps` dependent jobs has finished. */
   chain(steps: number): Promise<number> {
     let flow: FlowJob | undefined;
     for (let step = 1; step <= steps; step += 1) {

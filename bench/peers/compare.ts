@@ -1,4 +1,7 @@
-/** Rounds of ours and of a peer in turn, in one run: the ratio is what a shared machine can say. */
+/**
+ * Alternates rounds of Skein and BullMQ. On a shared host, only the ratio between them is
+ * meaningful.
+ */
 import { BenchCluster } from '../cluster.ts';
 import { spread, spreadText, type Spread } from '../figures.ts';
 import { BullMqCluster } from './bullmq.ts';
@@ -11,12 +14,12 @@ const CHAIN = 100;
 export interface Comparison {
   readonly what: 'throughput' | 'latency';
   readonly durability: Durability;
-  /** Modules a second, or ms of a run of one module. */
+  /** Modules per second for `throughput`, or milliseconds per one-module run for `latency`. */
   readonly ours: Spread;
   readonly theirs: Spread;
-  /** Of each round: how many times more modules, how many times faster. */
+  /** How many times faster Skein was, per round. */
   readonly ratio: Spread;
-  /** `latency` only: ms a step. */
+  /** The milliseconds per module in a chain. Only `latency` sets it. */
   readonly chain?: { readonly ours: Spread; readonly theirs: Spread; readonly ratio: Spread };
 }
 
@@ -87,7 +90,7 @@ export async function compareLatency(rounds: number): Promise<Comparison[]> {
   });
 }
 
-/** One round of each before those that count. */
+/** Alternates the two measurements, after one warm-up round of each. */
 async function inTurn(
   rounds: number,
   ours: () => Promise<number>,
@@ -113,7 +116,7 @@ function spreads(
 async function withOurs<T>(
   use: (ask: (what: ReturnType<typeof spec>) => Promise<number>) => Promise<T>,
 ): Promise<T> {
-  // What is missing is said before anything else is started.
+  // Start BullMQ first, so that a missing program is reported before the cluster starts.
   await withTheirs('off', () => Promise.resolve());
   const cluster = new BenchCluster();
   try {

@@ -1,4 +1,6 @@
-/** A Redis server of our own for one measurement, in a folder of its own and on loopback only. */
+/**
+ * Runs a private Redis server for one measurement, in a temporary directory and on loopback only.
+ */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -7,7 +9,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PeerMissing } from './bullmq-api.ts';
 
-/** How often the append-only file is synced: never written, once a second, before each answer. */
+/**
+ * The modes of the append-only file: disabled, synced once per second, or synced before each reply.
+ */
 export const DURABILITIES = ['off', 'everysec', 'always'] as const;
 export type Durability = (typeof DURABILITIES)[number];
 
