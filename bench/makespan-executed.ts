@@ -5,7 +5,7 @@
  */
 import type { ModuleSpec, RunSpec } from '../src/core/cell/spec/types.ts';
 import { BenchCluster } from './cluster.ts';
-import type { Workload } from './makespan.bench.ts';
+import type { Workload } from './makespan-workloads.ts';
 import { spec as specOf } from './specs.ts';
 
 const MEDIAN_TASK_MS = 20;

@@ -7,7 +7,7 @@
 import { readFileSync } from 'node:fs';
 import type { Carried } from '../src/core/plan/preview/simulated-files.ts';
 import { planSchedule, type Scheduled } from '../src/core/plan/preview/schedule.ts';
-import { spreadSlots, type Workload } from './makespan.bench.ts';
+import { spreadSlots, type Workload } from './makespan-workloads.ts';
 
 /** The payload rate of a 1 Gbit/s link, after protocol overhead. */
 export const NETWORK_BYTES_PER_SECOND = 117_000_000;

@@ -3,17 +3,13 @@
  * lower bound and a published greedy schedule (HLFET). "Planned" uses the leader's planner and
  * reducer without disk or network, and "executed" uses a real cluster.
  */
-import { existsSync, readFileSync } from 'node:fs';
-import { planSchedule, type Scheduled } from '../src/core/plan/preview/schedule.ts';
-import { importWorkflow } from '../src/pipeline/import/import.ts';
+import { planSchedule } from '../src/core/plan/preview/schedule.ts';
 import { spread, spreadText, type Spread } from './figures.ts';
 import { executeAll, type Executed } from './makespan-executed.ts';
 import { describeFiles, madeCases, planFiles, withFiles, type FilesRow } from './makespan-files.ts';
+import { FIXTURES, NODES, spreadSlots, workloads, type Workload } from './makespan-workloads.ts';
 
-const folder = new URL('../../shared/fixtures/', import.meta.url);
-const NODES = 3;
 const SLOTS = [4, 16];
-const TASKS_MIN = 20;
 
 /**
  * The result for one graph and slot count. Times are at the recorded speed, and a ratio of 1
@@ -48,55 +44,6 @@ export interface MakespanFigures {
   /** The executed makespan relative to HLFET, with all slots on one node. */
   readonly alone: Spread;
   readonly aloneOverMsPerLevel: Spread;
-}
-
-interface Reference {
-  readonly tasks: number;
-  readonly ref: Readonly<Record<string, { readonly lb: number; readonly hlfet: number }>>;
-}
-
-/**
- * A recorded workflow with its exact durations, which a pipeline file would round to milliseconds.
- */
-export interface Workload {
-  readonly graph: string;
-  readonly modules: readonly Scheduled[];
-  readonly durationsMs: Float64Array;
-  readonly reference: Reference;
-  readonly file: URL;
-}
-
-/**
- * Returns every recorded workflow with enough tasks to fill the slots, or none if the fixtures are
- * missing.
- */
-export function workloads(): Workload[] {
-  if (!existsSync(folder)) return [];
-  const read = (name: string): string => readFileSync(new URL(name, folder), 'utf8');
-  const references = Object.entries(
-    JSON.parse(read('reference-visible.json')) as Record<string, Reference>,
-  );
-  return references
-    .filter(([, { tasks }]) => tasks >= TASKS_MIN)
-    .map(([graph, reference]): Workload => {
-      const { tasks } = importWorkflow(read(graph), { file: graph }).workflow;
-      return {
-        graph: graph.replace(/^.*\//, '').replace(/(\.wfformat)?\.json$/, ''),
-        modules: tasks.map(({ parents }) => ({
-          needs: parents,
-          durationMs: 0,
-          requires: { cpu: 1, memory: 0 },
-        })),
-        durationsMs: Float64Array.from(tasks, ({ runtimeSeconds = 0 }) => runtimeSeconds * 1000),
-        reference,
-        file: new URL(graph, folder),
-      };
-    });
-}
-
-/** Distributes slots evenly over the nodes. For example, 16 becomes 6, 5 and 5. */
-export function spreadSlots(slots: number): number[] {
-  return Array.from({ length: NODES }, (_, n) => Math.ceil((slots - n) / NODES));
 }
 
 export function planAll(graphs: readonly Workload[]): MakespanRow[] {
@@ -142,7 +89,7 @@ export async function measureMakespan(full: boolean): Promise<MakespanFigures> {
   }
   const ratios = executed.map(({ executedOverHlfet }) => executedOverHlfet);
   return {
-    skipped: rows.length === 0 ? `${folder.pathname} is not there` : '',
+    skipped: rows.length === 0 ? `${FIXTURES.pathname} does not exist` : '',
     rows,
     meanOverHlfet: rounded(mean(overHlfet), 4),
     worstOverHlfet: Math.max(0, ...overHlfet),
