@@ -136,16 +136,16 @@ export function describePair(figures: PairFigures): string {
     diskMs,
   } = figures;
   return [
-    `one file of ${fileBytes / 2 ** 20} MiB between two nodes on this machine:`,
-    `  the file            ${spreadText(oneToOne, 'MB/s')}`,
-    `  one bare stream     ${spreadText(bareStream, 'MB/s')}`,
-    `  the file of that    ${spreadText(share, '%')}`,
-    `  cpu of the sender   ${spreadText(senderCpuMs, 'ms')}`,
-    `  of the receiver     ${spreadText(receiverCpuMs, 'ms')}`,
-    `${smallFiles} files of 4 KiB between them:`,
-    `  the files           ${spreadText(smallMs, 'ms')}`,
-    `  one as large as all ${spreadText(asOneMs, 'ms')}`,
-    `  times as long       ${spreadText(times, '')}`,
-    `  the disk alone      ${spreadText(diskMs, 'ms')}`,
+    `one file of ${fileBytes / 2 ** 20} MiB between two nodes on this host:`,
+    `  file transfer       ${spreadText(oneToOne, 'MB/s')}`,
+    `  bare stream         ${spreadText(bareStream, 'MB/s')}`,
+    `  file / bare stream  ${spreadText(share, '%')}`,
+    `  sender CPU          ${spreadText(senderCpuMs, 'ms')}`,
+    `  receiver CPU        ${spreadText(receiverCpuMs, 'ms')}`,
+    `${smallFiles} files of 4 KiB between the same nodes:`,
+    `  small files         ${spreadText(smallMs, 'ms')}`,
+    `  one file, same size ${spreadText(asOneMs, 'ms')}`,
+    `  small / one file    ${spreadText(times, '')}`,
+    `  disk writes only    ${spreadText(diskMs, 'ms')}`,
   ].join('\n');
 }

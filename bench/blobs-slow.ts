@@ -92,7 +92,7 @@ async function connected(nodes: readonly BenchNode[]): Promise<void> {
       return;
     if (performance.now() > deadline)
       throw new Error(
-        `the nodes do not find each other over the slow line: ${statuses.map(({ node }) => node.phase).join(', ')}`,
+        `the nodes did not form a cluster over the slow link: ${statuses.map(({ node }) => node.phase).join(', ')}`,
       );
     await sleep(50);
   }

@@ -61,16 +61,16 @@ export function describeBlobs(figures: BlobFigures): string {
   const { fileBytes, oneToFourMs, originSent, load, slow } = figures;
   const size = `${fileBytes / MIB} MiB`;
   return [
-    `files, five nodes on this machine:`,
+    `files, five nodes on this host:`,
     `  ${size} to four nodes        ${spreadText(oneToFourMs, 'ms')}`,
-    `  sent by its origin           ${spreadText(originSent, 'files')}`,
-    `beside files, three nodes:`,
+    `  copies sent by the origin    ${spreadText(originSent, 'files')}`,
+    `effect of a file transfer, three nodes:`,
     `  run of one module, idle      ${spreadText(load.idleRunMs, 'ms')}`,
-    `  while a file is sent         ${spreadText(load.busyRunMs, 'ms')}: ${(load.busyRunMs.p50 / load.idleRunMs.p50).toFixed(1)} times`,
+    `  during a transfer            ${spreadText(load.busyRunMs, 'ms')}: ${(load.busyRunMs.p50 / load.idleRunMs.p50).toFixed(1)} times`,
     `  SIGKILL of the leader, idle  ${spreadText(load.idleFailoverMs, 'ms')}`,
-    `  while a file is sent         ${spreadText(load.busyFailoverMs, 'ms')}: ${(load.busyFailoverMs.p50 / load.idleFailoverMs.p50).toFixed(1)} times`,
-    `over a line of ${slow.lineBytesPerSecond / 1e6} MB/s, two nodes:`,
+    `  during a transfer            ${spreadText(load.busyFailoverMs, 'ms')}: ${(load.busyFailoverMs.p50 / load.idleFailoverMs.p50).toFixed(1)} times`,
+    `over a link of ${slow.lineBytesPerSecond / 1e6} MB/s, two nodes:`,
     `  ${slow.fileBytes / MIB} MiB of random bytes      ${spreadText(slow.randomMs, 'ms')}`,
-    `  as much of sources           ${spreadText(slow.sourcesMs, 'ms')}: ${(slow.randomMs.p50 / slow.sourcesMs.p50).toFixed(1)} times as fast`,
+    `  the same size in source code ${spreadText(slow.sourcesMs, 'ms')}: ${(slow.randomMs.p50 / slow.sourcesMs.p50).toFixed(1)} times as fast`,
   ].join('\n');
 }

@@ -51,7 +51,8 @@ export class BenchNode {
       else waiting?.reject(new Error(message.error));
     });
     this.#child.on('exit', () => {
-      for (const { reject } of this.#waiting.values()) reject(new Error(`node ${init.name} ended`));
+      for (const { reject } of this.#waiting.values())
+        reject(new Error(`node ${init.name} exited`));
       this.#waiting.clear();
     });
   }
@@ -147,7 +148,7 @@ export class BenchCluster {
       this.nodes.map((node) => node.ask<ClusterStatus>({ op: 'status' })),
     );
     const leading = statuses.findIndex((status) => status.leaderId === status.node.nodeId);
-    if (leading === -1) throw new Error('nobody leads');
+    if (leading === -1) throw new Error('the cluster has no leader');
     return this.nodes[leading]!;
   }
 

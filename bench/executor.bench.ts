@@ -15,7 +15,7 @@ import { createExecutor, type ProcessExecutor } from '../src/io/executor/node/ex
 import type { Execution } from '../src/ports/executor.ts';
 
 export interface ExecutorFigures {
-  /** The rates with `UNDER_WAY` concurrent executions. */
+  /** The rates with `CONCURRENCY` concurrent executions. */
   readonly registeredPerSecond: number;
   readonly pooledPerSecond: number;
   readonly commandsPerSecond: number;
@@ -24,7 +24,7 @@ export interface ExecutorFigures {
   readonly commandMs: number;
 }
 
-const UNDER_WAY = 64;
+const CONCURRENCY = 64;
 const COMMANDS_SHARE = 50;
 const SOURCE = 'export const noop = () => {};';
 
@@ -85,14 +85,14 @@ async function rate(
   executor: ProcessExecutor,
   action: ModuleAction,
   count: number,
-  underWay: number,
+  concurrency: number,
 ): Promise<number> {
   let started = 0;
   const from = performance.now();
   const lane = async (): Promise<void> => {
     while (started++ < count) await once(executor, action);
   };
-  await Promise.all(Array.from({ length: underWay }, lane));
+  await Promise.all(Array.from({ length: concurrency }, lane));
   return (count * 1000) / (performance.now() - from);
 }
 
@@ -109,11 +109,11 @@ export async function measureExecutor(count: number): Promise<ExecutorFigures> {
   const commands = Math.max(1, Math.round(count / COMMANDS_SHARE));
   try {
     await Promise.all([once(executor, actions.pooled), once(executor, actions.command)]);
-    await rate(executor, actions.pooled, Math.ceil(count / 10), UNDER_WAY);
+    await rate(executor, actions.pooled, Math.ceil(count / 10), CONCURRENCY);
     return {
-      registeredPerSecond: await rate(executor, actions.registered, count, UNDER_WAY),
-      pooledPerSecond: await rate(executor, actions.pooled, count, UNDER_WAY),
-      commandsPerSecond: await rate(executor, actions.command, commands, UNDER_WAY),
+      registeredPerSecond: await rate(executor, actions.registered, count, CONCURRENCY),
+      pooledPerSecond: await rate(executor, actions.pooled, count, CONCURRENCY),
+      commandsPerSecond: await rate(executor, actions.command, commands, CONCURRENCY),
       pooledMs: 1000 / (await rate(executor, actions.pooled, Math.ceil(count / 10), 1)),
       commandMs: 1000 / (await rate(executor, actions.command, commands, 1)),
     };
@@ -124,11 +124,12 @@ export async function measureExecutor(count: number): Promise<ExecutorFigures> {
 }
 
 export function describeExecutor(figures: ExecutorFigures): string {
-  const perSecond = (value: number): string => `${Math.round(value).toLocaleString('en')} a second`;
+  const perSecond = (value: number): string =>
+    `${Math.round(value).toLocaleString('en')} per second`;
   return [
-    `registered functions, ${UNDER_WAY} under way  ${perSecond(figures.registeredPerSecond)}`,
-    `pooled functions, ${UNDER_WAY} under way      ${perSecond(figures.pooledPerSecond)}, one at a time ${figures.pooledMs.toFixed(2)} ms`,
-    `run: true, ${UNDER_WAY} under way             ${perSecond(figures.commandsPerSecond)}, one at a time ${figures.commandMs.toFixed(1)} ms`,
+    `registered functions, ${CONCURRENCY} at a time  ${perSecond(figures.registeredPerSecond)}`,
+    `pooled functions, ${CONCURRENCY} at a time      ${perSecond(figures.pooledPerSecond)}, one at a time ${figures.pooledMs.toFixed(2)} ms`,
+    `run: true, ${CONCURRENCY} at a time             ${perSecond(figures.commandsPerSecond)}, one at a time ${figures.commandMs.toFixed(1)} ms`,
   ].join('\n');
 }
 

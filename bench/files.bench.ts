@@ -21,7 +21,7 @@ const PER_FOLDER = 1000;
 const cli = fileURLToPath(new URL('../src/node.ts', import.meta.url));
 
 /** The load on one node during one phase of the benchmark. */
-export interface Strain {
+export interface Load {
   readonly loopMs: number;
   readonly cpuMs: number;
   readonly peakBytes: number;
@@ -31,7 +31,7 @@ export interface FilesPart {
   readonly name: string;
   readonly ms: number;
   /** The load on the producing node and on the consuming node. */
-  readonly strain: readonly Strain[];
+  readonly load: readonly Load[];
 }
 
 export interface FilesFigures {
@@ -46,30 +46,30 @@ export interface FilesFigures {
 export async function measureFiles(files: number): Promise<FilesFigures> {
   const cluster = new BenchCluster();
   try {
-    await cluster.start([1, 1], [{ at: 'maker' }, { at: 'taker' }]);
-    const [maker, taker] = cluster.nodes as [BenchNode, BenchNode];
-    const status = (): Promise<ClusterStatus> => maker.ask<ClusterStatus>({ op: 'status' });
+    await cluster.start([1, 1], [{ at: 'producer' }, { at: 'consumer' }]);
+    const [producer, consumer] = cluster.nodes as [BenchNode, BenchNode];
+    const status = (): Promise<ClusterStatus> => producer.ask<ClusterStatus>({ op: 'status' });
     const { term } = await status();
     const parts: FilesPart[] = [];
     const part = async <T>(name: string, work: () => Promise<T>): Promise<T> => {
-      const watched = [new StrainWatch(maker), new StrainWatch(taker)];
+      const watched = [new LoadWatch(producer), new LoadWatch(consumer)];
       const began = performance.now();
       const value = await work();
       parts.push({
         name,
         ms: performance.now() - began,
-        strain: await Promise.all(watched.map((watch) => watch.end())),
+        load: await Promise.all(watched.map((watch) => watch.end())),
       });
       return value;
     };
-    const run = await part('made, fetched, taken', () =>
-      maker.ask<RunView>({ op: 'runOnce', spec: runOf(files) }),
+    const run = await part('produced, fetched and consumed', () =>
+      producer.ask<RunView>({ op: 'runOnce', spec: runOf(files) }),
     );
     if (run.phase !== 'succeeded')
       throw new Error(
         `the run ${run.phase}: ${JSON.stringify(run.moduleList.map(({ name, phase, error }) => [name, phase, error]))}`,
       );
-    await part('downloaded', () => download(cluster, taker, run.runId, files));
+    await part('downloaded', () => download(cluster, consumer, run.runId, files));
     return { files, parts, terms: (await status()).term - term };
   } finally {
     await cluster.stop();
@@ -89,14 +89,14 @@ function runOf(files: number): RunSpec {
       {
         ...made,
         action: { type: 'run', command: make },
-        requires: { ...made.requires, labels: ['at=maker'] },
+        requires: { ...made.requires, labels: ['at=producer'] },
         files: { inputs: [], outputs: [{ name: 'all', pattern: 'd/**' }] },
       },
       {
         ...taken,
         needs: [0],
         action: { type: 'run', command: take },
-        requires: { ...taken.requires, labels: ['at=taker'] },
+        requires: { ...taken.requires, labels: ['at=consumer'] },
         files: {
           inputs: [{ variable: 'IN', module: 0, output: 'all' }],
           outputs: [{ name: 'sum', pattern: 'sum' }],
@@ -124,20 +124,20 @@ async function download(
   ).length;
   // The download also contains `sum` and run.json.
   if (code !== 0 || found !== files + 2)
-    throw new Error(`download ended with ${code}, and ${found} files are there`);
+    throw new Error(`the download exited with code ${code} and wrote ${found} files`);
 }
 
-class StrainWatch {
+class LoadWatch {
   readonly #node: BenchNode;
   #over = false;
-  readonly #strain: Promise<Strain>;
+  readonly #load: Promise<Load>;
 
   constructor(node: BenchNode) {
     this.#node = node;
-    this.#strain = this.#watch();
+    this.#load = this.#watch();
   }
 
-  async #watch(): Promise<Strain> {
+  async #watch(): Promise<Load> {
     await this.#node.ask<Usage>({ op: 'usage' });
     let [loopMs, cpuMs, peakBytes] = [0, 0, 0];
     for (let last = false; !last;) {
@@ -151,20 +151,20 @@ class StrainWatch {
     return { loopMs, cpuMs, peakBytes };
   }
 
-  end(): Promise<Strain> {
+  end(): Promise<Load> {
     this.#over = true;
-    return this.#strain;
+    return this.#load;
   }
 }
 
 export function describeFiles({ files, parts, terms }: FilesFigures): string {
   return [
-    `${files} files of a few bytes, two nodes on this machine, leader ${terms === 0 ? 'stayed' : `changed ${terms} times`}:`,
-    ...parts.flatMap(({ name, ms, strain }) => [
+    `${files} files of a few bytes, two nodes on this host, leader ${terms === 0 ? 'unchanged' : `changed ${terms} times`}:`,
+    ...parts.flatMap(({ name, ms, load }) => [
       `  ${name}: ${(ms / 1000).toFixed(1)} s`,
-      ...strain.map(
+      ...load.map(
         ({ loopMs, cpuMs, peakBytes }, at) =>
-          `    ${at === 0 ? 'maker' : 'taker'}  loop held at most ${Math.round(loopMs)} ms, ${(cpuMs / 1000).toFixed(1)} s of cpu, at most ${Math.round(peakBytes / MIB)} MiB resident`,
+          `    ${at === 0 ? 'producer' : 'consumer'}  longest loop stall ${Math.round(loopMs)} ms, ${(cpuMs / 1000).toFixed(1)} s of CPU, peak ${Math.round(peakBytes / MIB)} MiB resident`,
       ),
     ]),
   ].join('\n');

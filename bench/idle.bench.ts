@@ -80,7 +80,7 @@ export async function measureIdle(
     await sleep(ms);
     return { ...times, nodes: nodes.map((node, i) => since(before[i]!, node, node === leader)) };
   } catch (error) {
-    throw new Error(`idle: what the nodes said:\n${cluster.story()}`, { cause: error });
+    throw new Error(`idle: the benchmark failed. Node logs:\n${cluster.story()}`, { cause: error });
   } finally {
     await cluster.end();
   }
@@ -163,17 +163,17 @@ function rounded(value: number): number {
 }
 
 export function describeIdle({ restedSeconds, seconds, nodes }: IdleFigures): string {
-  if (nodes.length === 0) return 'idle: left out, it needs /proc';
-  const memory = ({ rssMb, ownMb }: Memory): string => `${rssMb} MB (${ownMb} own)`;
+  if (nodes.length === 0) return 'idle: skipped, because it needs /proc';
+  const memory = ({ rssMb, ownMb }: Memory): string => `${rssMb} MB (${ownMb} private)`;
   const bytes = (traffic: Traffic | null): string =>
     traffic === null
       ? 'traffic needs ss (apt-get install iproute2)'
       : `${traffic.payloadKbPerSecond} KB/s in ${traffic.packetsPerSecond} packets, ${traffic.withHeadersKbPerSecond} with headers`;
   return [
-    `idle: 3 nodes, default timings, for ${seconds} s after a rest of ${restedSeconds} s; traffic is sent and received`,
+    `idle: 3 nodes, default timings, for ${seconds} s after a pause of ${restedSeconds} s; traffic counts both directions`,
     ...nodes.map(
       ({ role, cpuPercent, wakesPerSecond, node, kept, traffic }) =>
-        `  ${role.padEnd(8)}  cpu ${cpuPercent} %, ${wakesPerSecond} wakes/s; node ${memory(node)}, kept running ${memory(kept)}; ${bytes(traffic)}`,
+        `  ${role.padEnd(8)}  CPU ${cpuPercent} %, ${wakesPerSecond} wakes/s; node ${memory(node)}, child processes ${memory(kept)}; ${bytes(traffic)}`,
     ),
   ].join('\n');
 }

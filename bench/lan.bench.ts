@@ -54,7 +54,7 @@ async function growTo(cluster: Cluster, nodes: number): Promise<LanStep> {
   const after = ticks();
   const runId = await cluster.submit(first, layers(cluster.ledger, nodes, 1, 2));
   const { phase, moduleList } = await cluster.final(runId, first);
-  if (phase !== 'succeeded') throw new Error(`the run on ${nodes} nodes has ${phase}`);
+  if (phase !== 'succeeded') throw new Error(`the run on ${nodes} nodes ended as ${phase}`);
   return {
     nodes,
     busyPercent: Math.round(100 * (1 - (after.idle - before.idle) / (after.all - before.all))),
@@ -74,11 +74,11 @@ function ticks(): { readonly idle: number; readonly all: number } {
 
 export function describeLan({ steps, end }: LanFigures): string {
   return [
-    'lan: real nodes of one cluster on this machine',
+    'lan: real nodes in one cluster on this host',
     ...steps.map(
       ({ nodes, busyPercent, worked, term }) =>
-        `  ${String(nodes).padStart(3)} nodes: the machine is ${busyPercent} % busy while they are idle; ${worked} of them executed the run; term ${term}`,
+        `  ${String(nodes).padStart(3)} nodes: host CPU ${busyPercent} % while idle; ${worked} nodes ran modules; term ${term}`,
     ),
-    ...(end === '' ? [] : [`  no more: ${end}`]),
+    ...(end === '' ? [] : [`  stopped: ${end}`]),
   ].join('\n');
 }

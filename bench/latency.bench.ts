@@ -78,7 +78,7 @@ async function final(url: string): Promise<void> {
 
 export function describeLatency({ leader, follower, http, chainStep }: LatencyFigures): string {
   return [
-    'latency: submit to final of one no-op module, 3 nodes, fsync on',
+    'latency: submission to completion of one no-op module, 3 nodes, fsync on',
     `  library client in the leader's process     ${spreadText(leader, 'ms')}`,
     `  library client in a follower's process     ${spreadText(follower, 'ms')}`,
     `  HTTP and event stream, at the leader       ${spreadText(http, 'ms')}`,

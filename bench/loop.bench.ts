@@ -47,7 +47,7 @@ async function measure(modules: number): Promise<LoopFigures> {
       if (runId === undefined) throw new Error('the run was not accepted');
       run = `${runs}/${runId}`;
     });
-    await held('wrong text', () => post(runs, { pipeline: `${pipeline}\n  m0: {}` }));
+    await held('invalid pipeline', () => post(runs, { pipeline: `${pipeline}\n  m0: {}` }));
     await held('view', () => read(run));
     await held('explain', () => read(`${run}/explain`));
     await held('list', () => read(runs));
@@ -96,7 +96,7 @@ export function describeLoop(figures: readonly LoopFigures[]): string {
   return figures
     .map(({ modules, holdMs, rssMiB }) => {
       const holds = Object.entries(holdMs).map(([name, ms]) => `${name} ${ms}`);
-      return `loop, ${modules} modules: longest hold in ms of cpu: ${holds.join(', ')}; ${rssMiB} MiB`;
+      return `loop, ${modules} modules: longest stall in CPU ms: ${holds.join(', ')}; ${rssMiB} MiB`;
     })
     .join('\n');
 }

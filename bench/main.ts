@@ -116,14 +116,14 @@ const { values, positionals } = parseArgs({
   options: { full: { type: 'boolean', default: false }, peer: { type: 'string' } },
 });
 if (values.peer !== undefined && values.peer !== 'bullmq') {
-  process.stderr.write(`unknown peer ${values.peer}: there is bullmq\n`);
+  process.stderr.write(`unknown peer ${values.peer}; the only supported peer is bullmq\n`);
   process.exit(2);
 }
 const benches = values.peer === undefined ? alone : besidePeer;
 const unknown = positionals.filter((name) => !benches.some((candidate) => candidate.name === name));
 if (unknown.length > 0) {
   process.stderr.write(
-    `unknown bench ${unknown.join(', ')}: choose of ${benches.map(({ name }) => name).join(', ')}\n`,
+    `unknown benchmark ${unknown.join(', ')}; choose from ${benches.map(({ name }) => name).join(', ')}\n`,
   );
   process.exit(2);
 }

@@ -49,7 +49,7 @@ interface Recorded {
 /** Returns a workflow's files, merging those with the same producer and consumers. */
 function filesOf(text: string): Carried[] {
   const { tasks = [], files = [] } = (JSON.parse(text) as Recorded).workflow?.specification ?? {};
-  const makers = new Map(
+  const producers = new Map(
     tasks.flatMap(({ outputFiles = [] }, at) =>
       outputFiles.map((id): [string, number] => [id, at]),
     ),
@@ -59,7 +59,7 @@ function filesOf(text: string): Carried[] {
     for (const id of new Set(inputFiles)) takers.set(id, [...(takers.get(id) ?? []), at]);
   const groups = new Map<string, Carried>();
   for (const { id, sizeInBytes = 0 } of files) {
-    const from = makers.get(id) ?? -1;
+    const from = producers.get(id) ?? -1;
     const list = takers.get(id) ?? [];
     if (list.length === 0 || sizeInBytes <= 0) continue;
     const key = `${from} ${list.join(' ')}`;
@@ -88,7 +88,7 @@ export function madeCases(): FilesWorkload[] {
     requires: { cpu: 1, memory: 0 },
   });
   const chains = {
-    graph: 'made: 12 chains of 6, 1 GiB a step',
+    graph: 'synthetic: 12 chains of 6, 1 GiB per step',
     modules: [] as Scheduled[],
     durations: [] as number[],
     files: [] as Carried[],
@@ -102,7 +102,7 @@ export function madeCases(): FilesWorkload[] {
     }
   }
   const fan = {
-    graph: 'made: 2 GiB taken by 60 of 1 s',
+    graph: 'synthetic: 2 GiB read by 60 tasks of 1 s',
     modules: [module([])],
     durations: [5_000],
     files: [
@@ -114,7 +114,7 @@ export function madeCases(): FilesWorkload[] {
     fan.durations.push(900 + ((n * 7919) % 200));
   }
   const shards = {
-    graph: 'made: 24 shards of 4 GiB, 4 rounds of 3 s',
+    graph: 'synthetic: 24 shards of 4 GiB, 4 rounds of 3 s',
     modules: [] as Scheduled[],
     durations: [] as number[],
     files: [] as Carried[],
@@ -195,7 +195,7 @@ export function describeFiles(rows: readonly FilesRow[]): string[] {
     `  ${graph.padEnd(width)} ${String(slots).padStart(5)} ${String(mib).padStart(7)} ${blindSeconds.toFixed(1).padStart(10)} ${plannedSeconds.toFixed(1).padStart(10)} ${String(blindMovedMib).padStart(9)} ${String(plannedMovedMib).padStart(9)}   ${plannedOverBlind.toFixed(3)}`;
   const mean = rows.reduce((sum, { plannedOverBlind }) => sum + plannedOverBlind, 0) / rows.length;
   return [
-    `the same with their files, on a network of 1 Gbit/s: planned without heed of files (blind) and with it`,
+    `with file transfers on a 1 Gbit/s network: planned ignoring transfers (blind) and including them`,
     `  ${'graph'.padEnd(width)} slots     MiB    blind, s planned, s moved MiB     MiB   /blind`,
     ...rows.map(line),
     `  planned over blind: mean ${mean.toFixed(3)}, worst ${Math.max(...rows.map(({ plannedOverBlind }) => plannedOverBlind)).toFixed(3)}`,

@@ -130,7 +130,7 @@ export function describeMakespan(figures: MakespanFigures): string {
     alone,
     aloneOverMsPerLevel,
   } = figures;
-  if (skipped !== '') return `makespan: left out, ${skipped}`;
+  if (skipped !== '') return `makespan: skipped, because ${skipped}`;
   const executedLine = ({
     graph,
     slots,
@@ -155,10 +155,10 @@ export function describeMakespan(figures: MakespanFigures): string {
     `  ${'graph'.padEnd(width)} slots   executed  /lb    /hlfet  scale`,
     ...executed.map(executedLine),
     `  executed over hlfet: mean ${executedMeanOverHlfet}, worst ${executedWorstOverHlfet} (${executed.length} runs)`,
-    `  over hlfet, for each module on the longest chain: ${spreadText(overMsPerLevel, 'ms')}`,
-    `the same with all slots on one node, which asks nobody`,
+    `  excess over hlfet per module of the longest chain: ${spreadText(overMsPerLevel, 'ms')}`,
+    `executed with all slots on one node, without replication`,
     `  executed over hlfet: ${spreadText(alone, '')}`,
-    `  over hlfet, for each module on the longest chain: ${spreadText(aloneOverMsPerLevel, 'ms')}`,
+    `  excess over hlfet per module of the longest chain: ${spreadText(aloneOverMsPerLevel, 'ms')}`,
   ].join('\n');
 }
 

@@ -33,7 +33,7 @@ export async function lookAround(
   { logMiB, tabs }: AroundSizes,
   rounds: number,
 ): Promise<void> {
-  visitor.ms.note('files of the page in the package, KB', kbOf(readdirSync(FOLDER)));
+  visitor.ms.note('web UI files in the package, KB', kbOf(readdirSync(FOLDER)));
   for (let round = 0; round < rounds; round++) await openFirst(visitor);
   await openTabs(visitor, node, tabs);
   await readLog(visitor, node, logMiB);
@@ -45,7 +45,7 @@ async function openFirst(visitor: Visitor): Promise<void> {
   ms.note('first paint', await when(first, 'paint'));
   const files = await valueOf<string[]>(
     first,
-    'its files',
+    'the loaded files',
     `performance.getEntriesByType('resource').flatMap(({ name }) => name.split('/page/')[1] ?? [])`,
   );
   const kb = (suffix: string): number =>
@@ -53,8 +53,8 @@ async function openFirst(visitor: Visitor): Promise<void> {
   ms.note('first page, brotli KB', kb('.br'));
   ms.note('first page, gzip KB', kb('.gz'));
   await first.close();
-  const slow = await visitor.open('/', 'leader', 'leader shown, a sixth of the cpu', SLOWER);
-  ms.note('first paint, a sixth of the cpu', await when(slow, 'paint'));
+  const slow = await visitor.open('/', 'leader', 'leader shown, slow CPU', SLOWER);
+  ms.note('first paint, slow CPU', await when(slow, 'paint'));
   await slow.close();
 }
 
@@ -81,13 +81,13 @@ async function openTabs(visitor: Visitor, node: BenchNode, count: number): Promi
     );
     return performance.now() - began;
   };
-  ms.note('ten tabs, the last one loaded', await open());
+  ms.note('ten tabs loaded', await open());
   await open();
   const usage = (): Promise<Usage> =>
-    within(PAGE_MS, 'what the node used', node.ask<Usage>({ op: 'usage' }));
+    within(PAGE_MS, 'the resource usage of the node', node.ask<Usage>({ op: 'usage' }));
   await usage();
   await tabs.pages()[0]!.waitForTimeout(WATCHED_MS);
-  ms.note('twenty tabs, % of a core of the node', (100 * (await usage()).cpuMs) / WATCHED_MS);
+  ms.note('twenty tabs, node CPU in %', (100 * (await usage()).cpuMs) / WATCHED_MS);
   await tabs.close();
 }
 
@@ -98,7 +98,7 @@ async function readLog(visitor: Visitor, node: BenchNode, mib: number): Promise<
   const action: ModuleAction = { type: 'run', command };
   const { runId } = await within(
     PAGE_MS,
-    'a module that prints much',
+    'a module with a long log',
     node.ask<{ readonly runId: string }>({ op: 'runOnce', spec: spec(1, action) }),
   );
   const page = await visitor.open(`/runs/${runId}`, 'row');
@@ -112,10 +112,10 @@ async function readLog(visitor: Visitor, node: BenchNode, mib: number): Promise<
       return ${once(`document.querySelector('.log')?.textContent.includes('${lines} ${LINE}')`)}.then((at) => at - began);
     })()`,
   );
-  visitor.ms.note('log of 64 MiB, its end', shown);
-  visitor.ms.note('log of 64 MiB, search', await search(page, ` ${LOOKED_FOR} a line`));
+  visitor.ms.note('64 MiB log, end shown', shown);
+  visitor.ms.note('64 MiB log, search', await search(page, ` ${LOOKED_FOR} a line`));
   const { JSHeapUsedSize = Number.NaN } = await heapOf(page);
-  visitor.ms.note('log of 64 MiB, MB in the browser', JSHeapUsedSize / 1e6);
+  visitor.ms.note('64 MiB log, browser heap in MB', JSHeapUsedSize / 1e6);
   await page.close();
 }
 
@@ -145,15 +145,15 @@ export async function watchLeaderDie({ browser, ms }: Visitor): Promise<void> {
     const [leader, follower] = [await cluster.leader(), await cluster.follower()];
     const page = await new Visitor(browser, (await follower.started).httpUrl).open('/', 'leader');
     const leads = `document.querySelector('.cluster').textContent.includes('${leader.init.name} leads')`;
-    await valueOf(page, 'its name', once(leads));
-    const said = valueOf<number>(page, 'its death', once(`!${leads}`, 'Date.now()'));
+    await valueOf(page, 'the name of the leader', once(leads));
+    const said = valueOf<number>(page, 'the loss of the leader', once(`!${leads}`, 'Date.now()'));
     const another = `!${leads} && document.querySelector('.cluster').textContent.includes(' leads')`;
     const next = valueOf<number>(page, 'the next leader', once(another, 'Date.now()'));
     const killedAt = Date.now();
     await leader.kill('SIGKILL');
     const [saidAt, nextAt] = await Promise.all([said, next]);
-    ms.note('leader killed, said after', saidAt - killedAt);
-    ms.note('leader killed, the next one said after', nextAt - killedAt);
+    ms.note('leader killed, loss shown', saidAt - killedAt);
+    ms.note('leader killed, new leader shown', nextAt - killedAt);
     await page.close();
   } finally {
     await cluster.stop();

@@ -7,49 +7,49 @@ import { within } from './within.ts';
 
 /** The timeout for each step. It is many times what a busy host needs. */
 export const PAGE_MS = 60_000;
-const WORDS_MS = 2000;
+const PAGE_TEXT_MS = 2000;
 
 /**
  * The budgets for measurements that involve no large run, in milliseconds unless the name gives a
  * unit.
  */
 export const aroundGoals = {
-  'files of the page in the package, KB': 1500,
+  'web UI files in the package, KB': 1500,
   'first page, brotli KB': 30,
   'first page, gzip KB': 35,
   'first paint': 300,
   'leader shown': 500,
-  'first paint, a sixth of the cpu': 1000,
-  'leader shown, a sixth of the cpu': 2000,
-  'ten tabs, the last one loaded': 1000,
-  'twenty tabs, % of a core of the node': 5,
-  'log of 64 MiB, its end': 300,
-  'log of 64 MiB, search': 2000,
-  'log of 64 MiB, MB in the browser': 150,
-  'leader killed, said after': 2000,
-  'leader killed, the next one said after': 2000,
+  'first paint, slow CPU': 1000,
+  'leader shown, slow CPU': 2000,
+  'ten tabs loaded': 1000,
+  'twenty tabs, node CPU in %': 5,
+  '64 MiB log, end shown': 300,
+  '64 MiB log, search': 2000,
+  '64 MiB log, browser heap in MB': 150,
+  'leader killed, loss shown': 2000,
+  'leader killed, new leader shown': 2000,
 } as const;
 
 /** The budgets for measurements on a large run, in milliseconds. */
 export const runGoals = {
   'run opened': 500,
-  'run opened, a sixth of the cpu': 2000,
+  'run opened, slow CPU': 2000,
   'steps drawn': 300,
   'lanes drawn': 500,
   'squares drawn': 500,
   'filter, key to paint': 100,
-  'filter, a sixth of the cpu': 300,
-  'scrolling, a frame': 33,
-  'longest task while it is looked at': 200,
-  'while modules end, a frame': 33,
-  'while modules end, an event shown after': 100,
-  'the last end shown after': 1000,
-  'table, loop of the node held': 20,
+  'filter, slow CPU': 300,
+  'scrolling, frame time': 33,
+  'longest task': 200,
+  'live run, frame time': 33,
+  'live run, event delay': 100,
+  'live run, delay of the last event': 1000,
+  'table request, event loop stall': 20,
 } as const;
 
 /** From this size on, a run only has to open without blocking the page (`hugeGoals`). */
 export const HUGE_MODULES = 100_000;
-export const hugeGoals = { 'run opened': 3000, 'longest task while it is looked at': 200 } as const;
+export const hugeGoals = { 'run opened': 3000, 'longest task': 200 } as const;
 
 export type Measured = keyof typeof aroundGoals | keyof typeof runGoals;
 
@@ -89,10 +89,14 @@ const WATCH = `
  */
 export function valueOf<T>(page: Page, what: string, expression: string, ms = PAGE_MS): Promise<T> {
   return within(ms, `${what} on ${page.url()}`, page.evaluate<T>(expression), async () => {
-    const text = within(WORDS_MS, 'its text', page.evaluate<string>('document.body.innerText'));
+    const text = within(
+      PAGE_TEXT_MS,
+      'the page text',
+      page.evaluate<string>('document.body.innerText'),
+    );
     return text.then(
-      (words) => `the page says ${JSON.stringify(words.slice(0, 1000))}`,
-      () => 'the page does not answer',
+      (words) => `the page shows ${JSON.stringify(words.slice(0, 1000))}`,
+      () => 'the page does not respond',
     );
   });
 }
@@ -119,7 +123,7 @@ function rank(values: readonly number[], share: number): number {
 }
 
 /** Whether a measurement is of a frequent event, where users notice the slowest cases. */
-const isOften = (what: Measured): boolean => /a frame$|an event shown/.test(what);
+const isOften = (what: Measured): boolean => /frame time$|event delay$/.test(what);
 
 export class Notes {
   readonly #values = new Map<Measured, number[]>();

@@ -75,13 +75,13 @@ async function look(visitor: Visitor, run: string): Promise<void> {
   const { ms } = visitor;
   await valueOf(page, 'list', `void (globalThis.list = document.querySelector('.list'))`);
   const scrolled = frames(`(list.scrollTop += 400, gaps.length < ${SCROLLED_FRAMES})`);
-  ms.note('scrolling, a frame', ...(await valueOf<number[]>(page, 'scrolled frames', scrolled)));
+  ms.note('scrolling, frame time', ...(await valueOf<number[]>(page, 'scrolled frames', scrolled)));
   ms.note('filter, key to paint', ...(await type(page, 'draw-1')));
   const longest = 'Math.max(...longTasks)';
-  ms.note('longest task while it is looked at', await valueOf<number>(page, 'tasks', longest));
+  ms.note('longest task', await valueOf<number>(page, 'tasks', longest));
   await page.close();
-  const slow = await visitor.open(`/runs/${run}`, 'row', 'run opened, a sixth of the cpu', SLOWER);
-  ms.note('filter, a sixth of the cpu', ...(await type(slow, 'draw-1')));
+  const slow = await visitor.open(`/runs/${run}`, 'row', 'run opened, slow CPU', SLOWER);
+  ms.note('filter, slow CPU', ...(await type(slow, 'draw-1')));
   await slow.close();
 }
 
@@ -115,19 +115,19 @@ async function follow(visitor: Visitor, node: BenchNode, run: RunSpec): Promise<
   );
   const { url, ms } = visitor;
   // Pause the run until the page is open.
-  await tell(url, runId, 'pause');
+  await post(url, runId, 'pause');
   const page = await visitor.open(`/runs/${runId}`, 'row');
-  await valueOf(page, 'what is shown', 'void (globalThis.shown = [])');
-  await tell(url, runId, 'resume');
+  await valueOf(page, 'the frame recorder', 'void (globalThis.shown = [])');
+  await post(url, runId, 'resume');
   const watched = frames(`(shown.push([Date.now(), ${DONE}]), shown.at(-1)[1] < ${all})`);
   const [gaps, ends] = await Promise.all([
     valueOf<number[]>(page, `the end of ${all} modules`, watched, limit),
     within(limit, `the end of run ${runId}`, endsOf(url, runId)),
   ]);
-  const shown = await valueOf<Shown[]>(page, 'what was shown', 'shown');
-  ms.note('while modules end, a frame', ...gaps);
-  ms.note('while modules end, an event shown after', ...agesOf(shown, ends));
-  ms.note('the last end shown after', Math.max(0, shown.at(-1)![0] - ends.at(-1)!));
+  const shown = await valueOf<Shown[]>(page, 'the recorded frames', 'shown');
+  ms.note('live run, frame time', ...gaps);
+  ms.note('live run, event delay', ...agesOf(shown, ends));
+  ms.note('live run, delay of the last event', Math.max(0, shown.at(-1)![0] - ends.at(-1)!));
   await page.close();
 }
 
@@ -139,7 +139,7 @@ function agesOf(shown: readonly Shown[], ends: readonly number[]): number[] {
   return shown.map(([at, count]) => Math.max(0, at - (ends[count] ?? at)));
 }
 
-async function tell(url: string, run: string, verb: string): Promise<void> {
+async function post(url: string, run: string, verb: string): Promise<void> {
   const { ok, status } = await fetch(`${url}/api/v1/runs/${run}:${verb}`, {
     method: 'POST',
     signal: AbortSignal.timeout(PAGE_MS),
@@ -190,7 +190,7 @@ export async function measurePage(
   const browser = await chromium.launch({ executablePath, args: QUIET });
   const cluster = new BenchCluster();
   try {
-    await within(PAGE_MS, 'a node that leads', cluster.start([SLOTS]));
+    await within(PAGE_MS, 'a leader', cluster.start([SLOTS]));
     const [node] = cluster.nodes as [BenchNode];
     const { httpUrl } = await node.started;
     const alone = new Visitor(browser, httpUrl);
@@ -219,7 +219,7 @@ async function measureRun(
   const { httpUrl } = await node.started;
   const visitor = new Visitor(browser, httpUrl);
   const usage = (): Promise<Usage> =>
-    within(PAGE_MS, 'what the node used', node.ask<Usage>({ op: 'usage' }));
+    within(PAGE_MS, 'the resource usage of the node', node.ask<Usage>({ op: 'usage' }));
   const { runId } = await within(
     runMs(modules),
     `a run of ${modules} modules`,
@@ -229,7 +229,7 @@ async function measureRun(
     await usage();
     const signal = AbortSignal.timeout(PAGE_MS);
     await (await fetch(`${httpUrl}/api/v1/runs/${runId}/table`, { signal })).arrayBuffer();
-    visitor.ms.note('table, loop of the node held', (await usage()).loopMs);
+    visitor.ms.note('table request, event loop stall', (await usage()).loopMs);
     await look(visitor, runId);
   }
   await follow(visitor, node, runOf(modules, pause));
@@ -237,7 +237,7 @@ async function measureRun(
 }
 
 export function describePage(figures: readonly PageFigures[] | undefined): string {
-  if (figures === undefined) return 'page: there is no Chromium here';
+  if (figures === undefined) return 'page: skipped, because Chromium is not installed';
   return figures
     .flatMap(({ modules, ms, cpuMs, strays }) => {
       const names = Object.keys(modules === 0 ? aroundGoals : runGoals) as Measured[];
@@ -247,17 +247,17 @@ export function describePage(figures: readonly PageFigures[] | undefined): strin
         modules === 0 ? 'page, ms:' : `page, run of ${modules} modules, ms:`,
         ...names.flatMap((name) => {
           const value = ms[name];
-          const cpu = cpuMs[name] === undefined ? '' : `   cpu ${cpuMs[name]}`;
+          const cpu = cpuMs[name] === undefined ? '' : `   CPU ${cpuMs[name]}`;
           return value === undefined ? [] : [`${lineOf(name, value, goals[name])}${cpu}`];
         }),
-        lineOf('other hosts asked, errors in the console', strays, 0),
+        lineOf('external requests and console errors', strays, 0),
       ];
     })
     .join('\n');
 }
 
 function lineOf(name: string, value: number, goal: number | undefined): string {
-  const verdict = goal === undefined ? '' : `   goal ${goal}${value <= goal ? '' : ' missed'}`;
+  const verdict = goal === undefined ? '' : `   budget ${goal}${value <= goal ? '' : ' exceeded'}`;
   return `  ${name.padEnd(40)} ${String(value).padStart(6)}${verdict}`;
 }
 

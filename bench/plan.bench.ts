@@ -103,7 +103,7 @@ function applyAll(
   const piecesMs: number[] = [];
   const slice = new Slice(0);
   for (const [position, command] of commands.entries()) {
-    if (!mayTakeLong(command)) throw new Error('a Submit is measured');
+    if (!mayTakeLong(command)) throw new Error('expected only submission commands');
     const work = applyInSlices(state, index + position, command, slice);
     for (let done = false; !done;) {
       const from = performance.now();
@@ -177,7 +177,7 @@ function playRound(modules: number, shape: Shape, heapUsed: () => number): Round
     claims = planner.plan(state, 1, sessions, CLAIMS).length;
     planMs.push(performance.now() - from);
   } while (planner.busy);
-  if (claims === 0) throw new Error('a planned graph has something to claim');
+  if (claims === 0) throw new Error('the planner proposed no claims');
   const planned = heapUsed();
   return {
     submitMs,
@@ -235,7 +235,7 @@ export function measurePlan(sizes: readonly number[], rounds: number): Promise<P
 }
 
 function piecesText({ count, longestMs, itselfMs }: Pieces): string {
-  return `longest of ${count} pieces: ${spreadText(longestMs, 'ms')}; ${itselfMs} ms by itself`;
+  return `longest of ${count} slices: ${spreadText(longestMs, 'ms')}; ${itselfMs} ms without noise`;
 }
 
 export function describePlan(figures: readonly PlanFigures[]): string {
@@ -244,11 +244,11 @@ export function describePlan(figures: readonly PlanFigures[]): string {
       ({ shape, modules, needs, planMs, submitMs, planner, reducer, plannerBytes, stateBytes }) =>
         [
           `plan of ${modules} modules, ${shape} (${needs} needs)`,
-          `  reducer, in all:  ${spreadText(submitMs, 'ms')}`,
+          `  reducer, total:  ${spreadText(submitMs, 'ms')}`,
           `    ${piecesText(reducer)}`,
-          `  planner, in all:  ${spreadText(planMs, 'ms')}`,
+          `  planner, total:  ${spreadText(planMs, 'ms')}`,
           `    ${piecesText(planner)}`,
-          `  memory: ${plannerBytes} bytes a module in the planner, ${stateBytes} in the state`,
+          `  memory: ${plannerBytes} bytes per module in the planner, ${stateBytes} in the state`,
         ].join('\n'),
     )
     .join('\n');

@@ -132,8 +132,8 @@ export function describeProfile(figures: readonly ProfileFigures[]): string {
   return figures
     .map(({ work, node, busyPercent, places, functions }) =>
       [
-        `profile: ${work}, ${node} (busy ${busyPercent} % of the time), percent of it`,
-        `  by place:    ${list(places)}`,
+        `profile: ${work}, ${node} (busy ${busyPercent} % of the time), in percent of busy time`,
+        `  by location: ${list(places)}`,
         `  by function: ${list(functions)}`,
       ].join('\n'),
     )

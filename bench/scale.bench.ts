@@ -113,9 +113,9 @@ export function describeScale(figures: readonly ScaleFigures[]): string {
       }) =>
         [
           `scale: ${runs} ${runs === 1 ? 'run' : 'runs'} of ${modulesOfEach} no-op modules, 3 nodes, ${SLOTS} slots each, fsync on`,
-          `  ${modulesPerSecond} modules/s; leader: ${leaderCpuUs} us of cpu a module, ${leaderRssMiB} MiB resident; ${logBytesPerModule} bytes of log a module`,
-          `  longest hold of an event loop, ms of cpu: ${holdText(runHold)}`,
-          `  the same for the Submit of ${modulesOfEach} modules alone: ${holdText(submitHold)}`,
+          `  ${modulesPerSecond} modules/s; leader: ${leaderCpuUs} µs of CPU per module, ${leaderRssMiB} MiB resident; ${logBytesPerModule} log bytes per module`,
+          `  longest event loop stall in CPU ms: ${holdText(runHold)}`,
+          `  longest stall while only submitting ${modulesOfEach} modules: ${holdText(submitHold)}`,
         ].join('\n'),
     )
     .join('\n');

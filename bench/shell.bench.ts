@@ -74,7 +74,7 @@ function timed(peer: Peer, commands: number, atOnce: number, folder: string): nu
     encoding: 'utf8',
     env: { ...process.env, SHELL },
   });
-  if (status !== 0) throw new Error(`${peer.command} ended with ${status}: ${stderr}`);
+  if (status !== 0) throw new Error(`${peer.command} exited with code ${status}: ${stderr}`);
   return performance.now() - began;
 }
 
@@ -133,11 +133,11 @@ export function describeShell({ commands, atOnce, rates, cpuMs, missing }: Shell
     ...Object.entries(rates).map(
       ([name, rate]) => `  ${name.padEnd(9)} ${spreadText(rate, 'commands/s')}`,
     ),
-    ...(cpu.length === 0 ? [] : [`  cpu, ms a command: ${cpu.join(', ')}`]),
+    ...(cpu.length === 0 ? [] : [`  CPU ms per command: ${cpu.join(', ')}`]),
     ...(missing.length === 0
       ? []
       : [
-          `  not installed, so not beside it: ${missing.join(', ')} (apt-get install ${missing.join(' ')})`,
+          `  skipped, because not installed: ${missing.join(', ')} (apt-get install ${missing.join(' ')})`,
         ]),
   ].join('\n');
 }

@@ -92,14 +92,14 @@ export function describeSim({
 }: SimFigures): string {
   return [
     `simulator, ${NODES} nodes, ${FAULT_SECONDS} s of faults, ${seeds} seeds on one core`,
-    `  virtual s per cpu s   ${spreadText(virtualPerCpuSecond, 's')}`,
-    `  events per cpu s      ${eventsPerCpuSecond}`,
+    `  virtual s per CPU s   ${spreadText(virtualPerCpuSecond, 's')}`,
+    `  events per CPU s      ${eventsPerCpuSecond}`,
     `  seeds per hour        ${seedsPerHour}`,
     `  where the time goes   ${profile.map(({ where, percent }) => `${where} ${percent} %`).join(', ')}`,
-    'a quiet cluster sends, per second:',
+    'traffic of an idle cluster, per second:',
     ...traffic.map(
       ({ nodes, messages, bytes, leaderMessages, leaderBytes, channels }) =>
-        `  ${String(nodes).padStart(3)} nodes: ${messages} messages and ${bytes} bytes a node; the leader ${leaderMessages} and ${leaderBytes}; in all raft ${channels.raft}, work ${channels.work}, gossip ${channels.gossip}`,
+        `  ${String(nodes).padStart(3)} nodes: ${messages} messages and ${bytes} bytes per node; leader ${leaderMessages} messages and ${leaderBytes} bytes; totals: raft ${channels.raft}, work ${channels.work}, gossip ${channels.gossip}`,
     ),
   ].join('\n');
 }

@@ -11,9 +11,9 @@ import type { Step } from '../sim/browser/works.ts';
 import { livePage } from '../sim/html/live.ts';
 import { findChromium } from '../test/sim/html/support/chromium.ts';
 
-const GOAL_STANDS_MS = 1000;
-const GOAL_PICTURE_MS = 4;
-const PICTURE_MS = 16;
+const FORMED_BUDGET_MS = 1000;
+const FRAME_BUDGET_MS = 4;
+const FRAME_MS = 16;
 /** Chromium's name for a Web Worker thread. */
 const THREAD = 'DedicatedWorker';
 
@@ -23,9 +23,9 @@ export interface SimulatorSize {
 }
 
 export interface SimulatorFigures extends SimulatorSize {
-  readonly standsMs: number;
+  readonly formedMs: number;
   /** The CPU time per frame: the median, 95th and 99th percentile. */
-  readonly pictureMs: readonly [number, number, number];
+  readonly frameMs: readonly [number, number, number];
 }
 
 /**
@@ -69,7 +69,7 @@ async function measure(
   page: Page,
   browser: number,
   size: SimulatorSize,
-  pictures: number,
+  frames: number,
 ): Promise<SimulatorFigures> {
   const ask = (request: Request): Promise<unknown> =>
     page.evaluate(`ask(${JSON.stringify(request)})`);
@@ -85,12 +85,12 @@ async function measure(
     durationMs: 3000,
   }));
   await ask({ type: 'open', story: { seed: '1', machines, deeds: [] }, works: { work } });
-  const [thread, standsMs] = [...threadsOf(browser)].find(([folder]) => !before.has(folder))!;
+  const [thread, formedMs] = [...threadsOf(browser)].find(([folder]) => !before.has(folder))!;
   await ask({ type: 'act', action: { type: 'submit', work: 'work' } });
   const costs: number[] = [];
-  for (let picture = 0; picture < pictures; picture++) {
+  for (let frame = 0; frame < frames; frame++) {
     const had = cpuOf(thread);
-    await ask({ type: 'advance', virtualMs: PICTURE_MS });
+    await ask({ type: 'advance', virtualMs: FRAME_MS });
     costs.push(cpuOf(thread) - had);
   }
   const sorted = costs.toSorted((a, b) => a - b);
@@ -98,8 +98,8 @@ async function measure(
     Math.round(10 * sorted[Math.floor(share * sorted.length)]!) / 10;
   return {
     ...size,
-    standsMs: Math.round(standsMs),
-    pictureMs: [rank(0.5), rank(0.95), rank(0.99)],
+    formedMs: Math.round(formedMs),
+    frameMs: [rank(0.5), rank(0.95), rank(0.99)],
   };
 }
 
@@ -109,7 +109,7 @@ async function measure(
  */
 export async function measureSimulator(
   sizes: readonly SimulatorSize[],
-  pictures: number,
+  frames: number,
 ): Promise<SimulatorFigures[] | undefined> {
   const executablePath = findChromium();
   if (executablePath === undefined || process.platform !== 'linux') return undefined;
@@ -119,7 +119,7 @@ export async function measureSimulator(
     const figures: SimulatorFigures[] = [];
     for (const size of sizes) {
       const page = await browser.newPage();
-      figures.push(await measure(page, server.process().pid!, size, pictures));
+      figures.push(await measure(page, server.process().pid!, size, frames));
       await page.close();
     }
     return figures;
@@ -132,8 +132,8 @@ export function describeSimulator(figures: readonly SimulatorFigures[] | undefin
   if (figures === undefined) return 'simulator in a browser: needs Linux and Chromium';
   return figures
     .map(
-      ({ machines, steps, standsMs, pictureMs: [median, most, nearly] }) =>
-        `simulator in a browser, ${machines} machines, ${steps} steps, ms of cpu: stands after ${standsMs} (goal ${GOAL_STANDS_MS}); a picture ${median}, 95 of 100 at most ${most} (goal ${GOAL_PICTURE_MS}), 99 at most ${nearly}`,
+      ({ machines, steps, formedMs, frameMs: [p50, p95, p99] }) =>
+        `simulator in a browser, ${machines} nodes, ${steps} modules, in CPU ms: cluster formed after ${formedMs} (budget ${FORMED_BUDGET_MS}); per frame p50 ${p50}, p95 ${p95} (budget ${FRAME_BUDGET_MS}), p99 ${p99}`,
     )
     .join('\n');
 }

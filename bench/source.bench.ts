@@ -33,7 +33,7 @@ export async function measureSource(files: number): Promise<SourceFigures> {
     };
     const run = (): Promise<number> =>
       startOf(folder, cluster.nodes[0]!.init.dataDir, join(cluster.root, 'cache'));
-    await timed('sent', run);
+    await timed('first upload', run);
     await timed('unchanged', run);
     appendFileSync(join(folder, '0/0'), 'x');
     await timed('one file changed', run);
@@ -78,7 +78,7 @@ async function startOf(folder: string, dataDir: string, cache: string): Promise<
     { env: { ...process.env, XDG_CACHE_HOME: cache } },
   );
   const [, startedAt] = /^first \| (\d+)$/m.exec(stdout) ?? [];
-  if (startedAt === undefined) throw new Error(`the run said ${stdout}`);
+  if (startedAt === undefined) throw new Error(`unexpected output from the run: ${stdout}`);
   return Number(startedAt);
 }
 
@@ -95,7 +95,7 @@ function copy(program: string, options: readonly string[], folder: string): numb
 
 export function describeSource({ files, bytes, parts }: SourceFigures): string {
   return [
-    `source, ${files} files (${Math.round(bytes / 1e6)} MB), one node on this machine, until the first command starts:`,
+    `source, ${files} files (${Math.round(bytes / 1e6)} MB), one node on this host, time until the first command starts:`,
     ...parts.map(({ name, seconds }) => `  ${name}: ${seconds.toFixed(1)} s`),
   ].join('\n');
 }

@@ -33,7 +33,7 @@ export interface TransportFigures {
 }
 
 const SMALL_BYTES = 100;
-const UNDER_WAY = 1000;
+const IN_FLIGHT = 1000;
 const BULK_BYTES = 256 * 1024;
 const BULK_QUEUED_MAX = 8 * 1024 * 1024;
 const ACK_BYTES = 1;
@@ -183,7 +183,7 @@ function echoes(run: Run, seconds: number): Promise<number> {
       if (elapsedMs > seconds * 1000) resolve((count * 1000) / elapsedMs);
       else run.transport.send(run.to, 'raft', message);
     });
-    for (let i = 0; i < UNDER_WAY; i++) run.transport.send(run.to, 'raft', message);
+    for (let i = 0; i < IN_FLIGHT; i++) run.transport.send(run.to, 'raft', message);
   });
 }
 
@@ -204,7 +204,7 @@ function oneWay(run: Run, channel: Channel, size: number, seconds: number): Prom
       const late = performance.now() - start > seconds * 1000;
       for (
         let i = 0;
-        i < UNDER_WAY && run.transport.queued(run.to, channel) < BULK_QUEUED_MAX;
+        i < IN_FLIGHT && run.transport.queued(run.to, channel) < BULK_QUEUED_MAX;
         i++
       ) {
         if (run.transport.send(run.to, channel, message)) count++;
@@ -223,9 +223,9 @@ function quantile(values: readonly number[], q: number): number {
 export function describeTransport(figures: TransportFigures): string {
   return [
     `round trip, 100 bytes   p50 ${figures.roundTripP50Ms.toFixed(3)} ms, p99 ${figures.roundTripP99Ms.toFixed(3)} ms`,
-    `beside bulk             p50 ${figures.besideBulkP50Ms.toFixed(3)} ms, p99 ${figures.besideBulkP99Ms.toFixed(3)} ms`,
-    `echoes, 1000 under way  ${Math.round(figures.echoesPerSecond).toLocaleString('en')} a second`,
-    `one way, 100 bytes      ${Math.round(figures.messagesPerSecond).toLocaleString('en')} a second`,
+    `with bulk traffic       p50 ${figures.besideBulkP50Ms.toFixed(3)} ms, p99 ${figures.besideBulkP99Ms.toFixed(3)} ms`,
+    `echoes, 1000 in flight  ${Math.round(figures.echoesPerSecond).toLocaleString('en')} per second`,
+    `one way, 100 bytes      ${Math.round(figures.messagesPerSecond).toLocaleString('en')} per second`,
     `bulk, 256 KiB messages  ${figures.bulkMegabytesPerSecond.toFixed(0)} MB/s`,
   ].join('\n');
 }

@@ -2,13 +2,13 @@
  * Awaits a promise with a timeout, so that no benchmark hangs.
  *
  * @param what Names the awaited event in the error message.
- * @param told Returns further diagnostics for the error message.
+ * @param diagnose Returns further diagnostics for the error message.
  */
 export async function within<T>(
   ms: number,
   what: string,
   promise: Promise<T>,
-  told: () => Promise<string> = () => Promise.resolve(''),
+  diagnose: () => Promise<string> = () => Promise.resolve(''),
 ): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
   const late = Symbol();
@@ -18,8 +18,10 @@ export async function within<T>(
   try {
     const first = await Promise.race([promise, over]);
     if (first !== late) return first;
-    const more = await told();
-    throw new Error(`${what}: not within ${ms / 1000} s${more === '' ? '' : `; ${more}`}`);
+    const more = await diagnose();
+    throw new Error(
+      `timed out after ${ms / 1000} s waiting for ${what}${more === '' ? '' : `; ${more}`}`,
+    );
   } finally {
     clearTimeout(timer);
   }

@@ -1,4 +1,7 @@
-/** Goal: benches that need no cluster, or a single node, work, tiny; and planned makespans over three nodes keep to the published schedule. */
+/**
+ * Runs the cheaper benchmarks at a tiny size, so that they keep working. Also checks that planned
+ * makespans on three nodes are no worse than the published schedule.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { describeIdle, measureIdle } from '../bench/idle.bench.ts';
@@ -13,10 +16,13 @@ import { within } from '../bench/within.ts';
 import { STEPS_PER_SLICE } from '../src/core/lib/slice.ts';
 import { SEARCH_STEPS_MAX } from '../src/core/plan/limits.ts';
 
-/** The search for a better order ends with the round in which it has used up its steps; without needs, with its first look. */
+/**
+ * The search for a better order finishes the round in which it exhausts its steps. For a graph
+ * without dependencies, it ends after its first pass.
+ */
 const SEARCH_SLICES_MAX = (1.25 * SEARCH_STEPS_MAX) / STEPS_PER_SLICE;
 
-test('bench plan: every shape is planned, in more slices where there is more to look at [full]', async () => {
+test('bench plan: plans every shape, and uses more slices for larger graphs [full]', async () => {
   const figures = await measurePlan([300, 12_000], 1);
   assert.equal(figures.length, 8);
   for (const { modules, planner, reducer, needs, shape } of figures) {
@@ -28,35 +34,32 @@ test('bench plan: every shape is planned, in more slices where there is more to 
       );
     assert.ok(
       reducer.count >= modules / 1000 && reducer.count <= 2 + modules / 100,
-      `${shape}: the reducer takes ${reducer.count} pieces for ${modules} modules`,
+      `${shape}: the reducer takes ${reducer.count} slices for ${modules} modules`,
     );
   }
   assert.match(
     describePlan(figures),
-    /^plan of 300 modules, flat \(0 needs\)$[^]*^ {2}memory: -?\d+ bytes a module in the planner, -?\d+ in the state$/m,
+    /^plan of 300 modules, flat \(0 needs\)$[^]*^ {2}memory: -?\d+ bytes per module in the planner, -?\d+ in the state$/m,
   );
 });
 
-test('bench loop: each thing is done to a run, and what it holds is measured [full]', async () => {
+test('bench loop: measures the event loop stall of each operation [full]', async () => {
   const figures = await measureLoop([300]);
   const [{ modules, holdMs }] = figures as [LoopFigures];
   assert.equal(modules, 300);
   assert.deepEqual(Object.keys(holdMs), [
     'submit',
-    'wrong text',
+    'invalid pipeline',
     'view',
     'explain',
     'list',
     'follow',
     'cancel',
   ]);
-  assert.match(
-    describeLoop(figures),
-    /^loop, 300 modules: longest hold in ms of cpu: submit \d+, /,
-  );
+  assert.match(describeLoop(figures), /^loop, 300 modules: longest stall in CPU ms: submit \d+, /);
 });
 
-test('bench idle: three nodes are looked at from outside [full]', async (t) => {
+test('bench idle: observes three nodes from outside [full]', async (t) => {
   const figures = await measureIdle(0, 1000);
   if (figures.nodes.length === 0) return t.skip('needs /proc');
   assert.deepEqual(
@@ -67,43 +70,45 @@ test('bench idle: three nodes are looked at from outside [full]', async (t) => {
     assert.ok(node.rssMb > node.ownMb && node.ownMb > kept.ownMb && kept.rssMb > 0);
   assert.ok(figures.nodes.some(({ cpuPercent }) => cpuPercent > 0));
   assert.ok(figures.nodes.some(({ traffic }) => traffic?.packetsPerSecond !== 0));
-  assert.match(describeIdle(figures), /^ {2}leader +cpu [\d.]+ %, \d+ wakes\/s; node \d+ MB /m);
+  assert.match(describeIdle(figures), /^ {2}leader +CPU [\d.]+ %, \d+ wakes\/s; node \d+ MB /m);
 });
 
-test('bench simulator: a cluster stands in a browser, and pictures of it are made [full]', async (t) => {
+test('bench simulator: forms a cluster in a browser and measures frames [full]', async (t) => {
   const figures = await measureSimulator([{ machines: 3, steps: 10 }], 20);
   if (figures === undefined) return t.skip('needs Linux and Chromium');
-  assert.ok(figures[0]!.standsMs > 0);
+  assert.ok(figures[0]!.formedMs > 0);
   assert.match(
     describeSimulator(figures),
-    /^simulator in a browser, 3 machines, 10 steps, ms of cpu: stands after \d+ /,
+    /^simulator in a browser, 3 nodes, 10 modules, in CPU ms: cluster formed after \d+ /,
   );
 });
 
-test('bench page: what does not come is named, with what there is instead', async () => {
+test('bench page: a timeout names the awaited event and adds diagnostics', async () => {
   const never = new Promise<never>(() => undefined);
   await assert.rejects(
-    within(5, 'a card', never, () => Promise.resolve('the page says "gone"')),
-    { message: 'a card: not within 0.005 s; the page says "gone"' },
+    within(5, 'a card', never, () => Promise.resolve('the page shows "gone"')),
+    { message: 'timed out after 0.005 s waiting for a card; the page shows "gone"' },
   );
-  await assert.rejects(within(5, 'a card', never), { message: 'a card: not within 0.005 s' });
+  await assert.rejects(within(5, 'a card', never), {
+    message: 'timed out after 0.005 s waiting for a card',
+  });
   assert.equal(await within(60_000, 'a card', Promise.resolve(3)), 3);
 });
 
-test('bench page: each view of a run is opened and measured [full]', async (t) => {
+test('bench page: opens and measures each view of a run [full]', async (t) => {
   const figures = await measurePage([200], 1, { logMiB: 1, tabs: 2, kills: 0 });
-  if (figures === undefined) return t.skip('there is no Chromium here');
+  if (figures === undefined) return t.skip('needs Chromium');
   const [, { cpuMs }] = figures as [PageFigures, PageFigures];
   assert.ok(cpuMs['run opened']! > 0);
   const text = describePage(figures);
-  assert.match(text, /^page, ms:\n {2}files of the page in the package, KB +\d+ /);
+  assert.match(text, /^page, ms:\n {2}web UI files in the package, KB +\d+ /);
   assert.match(text, /^page, run of 200 modules, ms:\n {2}run opened +\d+ /m);
-  assert.doesNotMatch(text, /NaN|KB .* missed/);
+  assert.doesNotMatch(text, /NaN|KB .* exceeded/);
 });
 
 test('bench makespan, planned: 4 and 16 slots over three nodes [full]', (t) => {
   const rows = planAll(workloads());
-  if (rows.length === 0) return t.skip('the recorded workflows are not at hand');
+  if (rows.length === 0) return t.skip('the recorded workflows are missing');
   assert.ok(rows.length >= 34);
   for (const { graph, slots, plannedOverLb, plannedOverHlfet } of rows) {
     assert.ok(plannedOverLb >= 1 - 1e-3 && plannedOverHlfet <= 1, `${graph} on ${slots}`);
@@ -112,7 +117,7 @@ test('bench makespan, planned: 4 and 16 slots over three nodes [full]', (t) => {
   assert.ok(mean <= 0.995, `${mean}`);
 });
 
-test('bench makespan, with files: a planner that knows the network beats one that does not [full]', () => {
+test('bench makespan, with files: accounting for transfers gives shorter plans [full]', () => {
   const rows = planFiles(madeCases(), [4, 16]);
   for (const { graph, slots, plannedOverBlind, plannedMovedMib, blindMovedMib } of rows)
     assert.ok(plannedOverBlind <= 1.01 && plannedMovedMib <= blindMovedMib, `${graph} on ${slots}`);

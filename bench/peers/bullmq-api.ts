@@ -64,7 +64,7 @@ export async function loadBullMq(): Promise<BullMq> {
     return (await import(name)) as BullMq;
   } catch (error) {
     throw new PeerMissing(
-      `bullmq cannot be loaded (${(error as Error).message.split('\n')[0]}); for a comparison: npm install --no-save bullmq ioredis`,
+      `bullmq cannot be loaded (${(error as Error).message.split('\n')[0]}); install it with: npm install --no-save bullmq ioredis`,
       { cause: error },
     );
   }

@@ -144,21 +144,21 @@ async function withTheirs<T>(
 
 export function describeComparison(comparisons: readonly Comparison[]): string {
   const lines = [
-    'ours: 3 nodes, each module fsynced on all three; bullmq: 3 worker processes with concurrency 100, one Redis, append-only file',
+    'skein: 3 nodes, each module fsynced on all three; bullmq: 3 worker processes with concurrency 100, one Redis, append-only file',
   ];
   for (const { what, durability, ours, theirs, ratio, chain } of comparisons) {
     const unit = what === 'throughput' ? 'modules/s' : 'ms';
     lines.push(
-      `${what} beside bullmq, append-only file ${durability}`,
-      `  ours     ${spreadText(ours, unit)}`,
+      `${what} compared with bullmq, append-only file ${durability}`,
+      `  skein    ${spreadText(ours, unit)}`,
       `  bullmq   ${spreadText(theirs, unit)}`,
-      `  ${what === 'throughput' ? 'as many ' : 'faster by'} ${spreadText(ratio, 'times')}`,
+      `  speed-up ${spreadText(ratio, 'times')}`,
     );
     if (chain !== undefined)
       lines.push(
-        `  a step of a chain of ${CHAIN}: ours ${spreadText(chain.ours, 'ms')}`,
+        `  per step, chain of ${CHAIN}:   skein ${spreadText(chain.ours, 'ms')}`,
         `                            bullmq ${spreadText(chain.theirs, 'ms')}`,
-        `                            faster by ${spreadText(chain.ratio, 'times')}`,
+        `                            speed-up ${spreadText(chain.ratio, 'times')}`,
       );
   }
   return lines.join('\n');

@@ -74,7 +74,7 @@ async function ready(process: ChildProcess): Promise<void> {
       return;
     }
   }
-  throw new Error(`redis-server ended:\n${text}`);
+  throw new Error(`redis-server exited:\n${text}`);
 }
 
 async function freePort(): Promise<number> {
