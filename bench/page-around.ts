@@ -121,11 +121,11 @@ async function readLog(visitor: Visitor, node: BenchNode, mib: number): Promise<
 
 async function search(page: Page, text: string): Promise<number> {
   const began = performance.now();
-  await page.getByRole('searchbox', { name: 'Find in the whole log' }).fill(text);
+  await page.getByRole('searchbox', { name: 'Search the log' }).fill(text);
   await valueOf(
     page,
     'hits',
-    once(`/^1 hit/.test(document.querySelector('.log-search [role=status]')?.textContent)`),
+    once(`/^1 match/.test(document.querySelector('.log-search [role=status]')?.textContent)`),
   );
   return performance.now() - began;
 }
@@ -144,10 +144,10 @@ export async function watchLeaderDie({ browser, ms }: Visitor): Promise<void> {
     await within(PAGE_MS, 'three nodes', cluster.start(1));
     const [leader, follower] = [await cluster.leader(), await cluster.follower()];
     const page = await new Visitor(browser, (await follower.started).httpUrl).open('/', 'leader');
-    const leads = `document.querySelector('.cluster').textContent.includes('${leader.init.name} leads')`;
+    const leads = `document.querySelector('.cluster').textContent.includes('Leader: ${leader.init.name} ')`;
     await valueOf(page, 'the name of the leader', once(leads));
     const said = valueOf<number>(page, 'the loss of the leader', once(`!${leads}`, 'Date.now()'));
-    const another = `!${leads} && document.querySelector('.cluster').textContent.includes(' leads')`;
+    const another = `!${leads} && document.querySelector('.cluster').textContent.includes('Leader: ')`;
     const next = valueOf<number>(page, 'the next leader', once(another, 'Date.now()'));
     const killedAt = Date.now();
     await leader.kill('SIGKILL');

@@ -98,7 +98,7 @@ scenario('blobs', { size: 3 }, async (cluster, step) => {
       writeFileSync(file, rotten);
       const cli = await runCli(cluster, ['blob', 'verify', cid, '--data-dir', third.dataDir]);
       assert.equal(cli.code, 1);
-      assert.match(cli.stderr, /was damaged and is removed/);
+      assert.match(cli.stderr, /was corrupt and has been removed/);
       await assertGot(cluster, get(cluster, third, cid, 'again'), 'again', bytes);
     },
   );

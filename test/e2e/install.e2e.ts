@@ -159,7 +159,7 @@ test('packed, installed and used outside the repository', { skip }, async (t) =>
     { skip: old === undefined && 'no Node.js older than 22 on this machine' },
     async () => {
       const library = path.join(prefix, 'lib/node_modules/skein/dist/index.js');
-      const sentence = /skein needs Node\.js 22 or later, and this is /;
+      const sentence = /skein needs Node\.js 22 or later, but this is /;
       await assert.rejects(
         run(old!, [readlinkOf(skein), 'status'], { env }),
         (error: Error & { stderr: string }) => {

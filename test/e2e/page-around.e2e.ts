@@ -32,7 +32,7 @@ scenario('the pages around a run', { size: 2, skip: noBrowser }, async (cluster,
 
   await step('runs: bars by pipeline, and filters that the address keeps', async () => {
     const { page, wrong } = await openPage(node, '/runs');
-    const bars = page.getByRole('list', { name: 'Last runs of backup' }).getByRole('link');
+    const bars = page.getByRole('list', { name: 'Recent runs of backup' }).getByRole('link');
     await bars.nth(2).waitFor();
     assert.match((await bars.first().getAttribute('aria-label')) ?? '', /: done, /);
     await assertAccessible(page);
@@ -40,7 +40,7 @@ scenario('the pages around a run', { size: 2, skip: noBrowser }, async (cluster,
     await page.getByRole('button', { name: '1 failed' }).click();
     await page.getByRole('searchbox').fill('ALB');
     await until('one run', async () => (await rows.count()) === 1);
-    await page.getByLabel('Submitted when').selectOption('the last hour');
+    await page.getByLabel('Time range').selectOption('Last hour');
     assert.match(page.url(), /phase=failed.*find=ALB.*since=1h/);
     await page.reload();
     await rows.getByRole('link', { name: /<b>album<\/b>/ }).click();
@@ -54,15 +54,15 @@ scenario('the pages around a run', { size: 2, skip: noBrowser }, async (cluster,
     async () => {
       const { runId, shortId } = await longRun();
       const { page, wrong } = await openPage(other, '/queue');
-      const waits = page.getByRole('region', { name: 'Who waits for what' });
+      const waits = page.getByRole('region', { name: 'Waiting modules' });
       await waits.getByText(/mutex nas-writer is held by run/).waitFor();
       await waits.getByText(/requires label gpu, which no node has/).waitFor();
       await page
-        .getByRole('region', { name: 'Who holds which mutex or limit' })
+        .getByRole('region', { name: 'Mutexes and limits' })
         .getByRole('link', { name: new RegExp(`run ${shortId}/first on n\\d for \\d+ s`) })
         .waitFor();
       await assertAccessible(page);
-      await page.getByLabel('Why it is paused').fill('the <i>NAS</i> is full');
+      await page.getByLabel('Reason for pausing').fill('the <i>NAS</i> is full');
       await page.getByRole('button', { name: 'Pause the queue' }).press('Enter');
       await page.getByText('the <i>NAS</i> is full', { exact: true }).waitFor();
       assert.equal(
@@ -70,10 +70,10 @@ scenario('the pages around a run', { size: 2, skip: noBrowser }, async (cluster,
         'the <i>NAS</i> is full',
       );
       await assertAccessible(page);
-      await page.getByRole('button', { name: 'Go on' }).click();
+      await page.getByRole('button', { name: 'Resume' }).click();
       await page.getByRole('button', { name: 'Pause the queue' }).waitFor();
       await node.ask('POST', `/api/v1/runs/${runId}:cancel`);
-      await waits.getByText('Nothing that could run waits.').waitFor();
+      await waits.getByText('No ready modules are waiting.').waitFor();
       assert.deepEqual(wrong, []);
       await page.close();
     },
@@ -92,14 +92,14 @@ scenario('the pages around a run', { size: 2, skip: noBrowser }, async (cluster,
       const elsewhere = await openPage(node, `/runs/${id}`);
       await elsewhere.page.getByRole('button', { name: 'Cancel', exact: true }).waitFor();
       await page.getByRole('button', { name: 'Cancel', exact: true }).dblclick();
-      const further = { name: 'Cancel the clean-up, too' };
+      const further = { name: 'Cancel cleanup' };
       await page.getByRole('button', further).waitFor();
       await elsewhere.page.getByRole('button', further).waitFor();
       await cluster.run(id, 'cleans up', ({ moduleList }) => moduleList[1]!.phase === 'running');
       await page.reload();
       await assertAccessible(page);
       await page.getByRole('button', further).click();
-      await page.getByRole('button', { name: 'Run all again' }).waitFor();
+      await page.getByRole('button', { name: 'Rerun all' }).waitFor();
       assert.equal((await cluster.final(id)).moduleList[1]!.phase, 'cancelled');
       assert.deepEqual([...wrong, ...elsewhere.wrong], []);
       await elsewhere.page.close();
@@ -119,7 +119,7 @@ scenario('the pages around a run', { size: 2, skip: noBrowser }, async (cluster,
     writeFileSync(sign, '');
     for (const page of tabs) await page.getByRole('button', { name: '1 done' }).waitFor();
     await node.ask('POST', `/api/v1/runs/${id}:cancel`);
-    for (const page of tabs) await page.getByRole('button', { name: 'Run all again' }).waitFor();
+    for (const page of tabs) await page.getByRole('button', { name: 'Rerun all' }).waitFor();
     await tabs[0]!.context().close();
   });
 
@@ -132,16 +132,16 @@ scenario('the pages around a run', { size: 2, skip: noBrowser }, async (cluster,
       .getByRole('img', { name: /^Memory in the last ten minutes: \d/ })
       .nth(1)
       .waitFor();
-    await page.getByLabel('Light up').selectOption(`spread ${shortId}`);
+    await page.getByLabel('Highlight run').selectOption(`spread ${shortId}`);
     await page
-      .getByText(/^\d modules? of the run that you chose$/)
+      .getByText(/^\d modules? of the selected run$/)
       .first()
       .waitFor();
     assert.match(page.url(), new RegExp(`run=${shortId}`));
     await assertAccessible(page);
     await node.ask('POST', `/api/v1/runs/${id}:cancel`);
     await page
-      .getByRole('option', { name: `${shortId}, which has ended` })
+      .getByRole('option', { name: `${shortId} (finished)` })
       .waitFor({ state: 'attached' });
     assert.deepEqual(wrong, []);
     await page.close();

@@ -37,23 +37,23 @@ scenario('a module on the page', { size: 3, skip: noBrowser }, async (cluster, s
 
   await step('the end of a long log is there at once, and search counts all of it', async () => {
     const { page, wrong } = await openPage(node, path);
-    const log = page.getByRole('region', { name: 'What talk printed' });
+    const log = page.getByRole('region', { name: 'Logs of talk' });
     await log.getByText('red 1.5').waitFor();
     assert.ok((await log.locator('[data-place]').count()) < 1000);
-    const search = page.getByRole('searchbox', { name: 'Find in the whole log' });
+    const search = page.getByRole('searchbox', { name: 'Search the log' });
     await search.fill('needle');
-    await page.getByText('1 hit', { exact: true }).waitFor();
+    await page.getByText('1 match', { exact: true }).waitFor();
     await search.fill('99999 <B>');
-    await page.getByText('3 hits in 3 lines, this is line 3').waitFor();
+    await page.getByText('3 matches in 3 lines (3 of 3)').waitFor();
     await search.press('Enter');
-    await page.getByText('this is line 2').waitFor();
+    await page.getByText('(2 of 3)').waitFor();
     await log.locator('.chosen', { hasText: '199999 <b>is</b> a number' }).waitFor();
     await assertAccessible(page);
     // The address of the line is that of the page.
     await page.reload();
     await log.locator('.chosen', { hasText: '199999 <b>is</b> a number' }).waitFor();
     await log.getByText('199998 is a number').waitFor();
-    await page.getByRole('button', { name: 'To the end' }).click();
+    await page.getByRole('button', { name: 'Jump to end' }).click();
     await log.getByText('red 1.5').waitFor();
     assert.deepEqual(wrong, []);
     await page.close();
@@ -65,7 +65,7 @@ scenario('a module on the page', { size: 3, skip: noBrowser }, async (cluster, s
       const { page, wrong } = await openPage(node, path);
       await page.getByRole('img', { name: 'dot.png' }).waitFor();
       await page.getByRole('img', { name: 'all/one.png' }).waitFor();
-      await page.getByText('Command and variables').click();
+      await page.getByText('Command and environment').click();
       await page.getByText('sed ').first().waitFor();
       await page.getByRole('definition').getByText('1.5').waitFor();
       const [download] = await Promise.all([
@@ -76,7 +76,7 @@ scenario('a module on the page', { size: 3, skip: noBrowser }, async (cluster, s
       assert.match(readFileSync(await download.path(), 'utf8'), /^<script>/);
       const [everything] = await Promise.all([
         page.waitForEvent('download'),
-        page.getByRole('link', { name: 'Download everything' }).click(),
+        page.getByRole('link', { name: 'Download all artifacts' }).click(),
       ]);
       assert.match(everything.suggestedFilename(), /^talk-.*\.zip$/);
       const archive = readFileSync(await everything.path());
@@ -90,7 +90,7 @@ scenario('a module on the page', { size: 3, skip: noBrowser }, async (cluster, s
 
   await step('run again with another value: the others are filled in', async () => {
     const { page, wrong } = await openPage(node, path);
-    await page.getByRole('link', { name: 'Change and run again' }).click();
+    await page.getByRole('link', { name: 'Edit and rerun' }).click();
     assert.equal(await page.getByLabel('times').inputValue(), '1.5');
     await page.getByLabel('times').fill('3.10');
     await page.getByLabel('colour').selectOption('blue');
@@ -120,7 +120,7 @@ scenario('a module on the page', { size: 3, skip: noBrowser }, async (cluster, s
   await step('on a phone nothing scrolls sideways', async () => {
     const { page } = await openPage(node, path, 360);
     await page.getByText('red 1.5').waitFor();
-    await page.getByText('Command and variables').click();
+    await page.getByText('Command and environment').click();
     await assertFits(page);
     await page.close();
   });
@@ -143,7 +143,7 @@ scenario('a module on the page', { size: 3, skip: noBrowser }, async (cluster, s
       await page.getByText('step 5', { exact: true }).waitFor();
       worker.kill('SIGKILL');
       await page
-        .getByText(`${worker.name} was lost, and with it the rest of what it printed; again on `)
+        .getByText(`${worker.name} was lost, along with the rest of this log; restarted on `)
         .waitFor();
       await page.close();
       await watcher.ask('POST', `/api/v1/runs/${long}:cancel`);

@@ -28,20 +28,20 @@ scenario('reaching the page', { skip: noBrowser }, async (cluster, step) => {
   await step('a link logs in once, and leaves no trace in the address', async () => {
     const link = await linked();
     const { page, wrong } = await openPage(node, link);
-    await page.getByText('n0 leads').waitFor();
+    await page.getByText('Leader: n0').waitFor();
     assert.equal(new URL(page.url()).hash, '');
     assert.deepEqual(wrong, []);
     const second = await openPage(node, link);
     await second.page.getByText('This login link was already used or has expired').waitFor();
-    await second.page.getByRole('heading', { name: 'This node asks for its token' }).waitFor();
+    await second.page.getByRole('heading', { name: 'Log in to this node' }).waitFor();
     await Promise.all([page.close(), second.page.close()]);
   });
 
   await step('/ finds a run and a module of it by keyboard, ? shows the keys', async () => {
     const { page, wrong } = await openPage(node, await linked());
-    await page.getByText('n0 leads').waitFor();
+    await page.getByText('Leader: n0').waitFor();
     await page.keyboard.press('/');
-    const search = page.getByLabel('Find runs, modules, machines and views by name');
+    const search = page.getByLabel('Search runs, modules, nodes and pages by name');
     await search.fill('ALB');
     await page.getByRole('option', { name: /^album run / }).waitFor();
     await assertAccessible(page);
@@ -49,11 +49,11 @@ scenario('reaching the page', { skip: noBrowser }, async (cluster, step) => {
     await page.getByRole('heading', { name: /^album/ }).waitFor();
     await page.keyboard.press('/');
     await search.fill('shri');
-    await page.getByRole('option', { name: 'shrink module of album' }).waitFor();
+    await page.getByRole('option', { name: 'shrink module in album' }).waitFor();
     await search.press('Enter');
     await page.getByRole('heading', { name: 'shrink', exact: true }).waitFor();
     await page.keyboard.press('?');
-    await page.getByRole('dialog', { name: 'Keys' }).waitFor();
+    await page.getByRole('dialog', { name: 'Keyboard shortcuts' }).waitFor();
     await assertAccessible(page);
     await page.keyboard.press('Escape');
     await page.getByRole('dialog').waitFor({ state: 'detached' });
@@ -70,11 +70,11 @@ scenario('reaching the page', { skip: noBrowser }, async (cluster, step) => {
     const header = `-H 'authorization: Bearer ${token}'`;
     const { stdout } = await shell('sh', ['-c', `${line} -s ${header}`]);
     assert.equal((JSON.parse(stdout) as { changed: boolean }).changed, true);
-    await page.getByText('the queue is paused').waitFor();
+    await page.getByText('· queue paused').waitFor();
     await page.getByRole('searchbox').fill('get status');
     await page.getByText('/api/v1/status').click();
-    await page.getByRole('button', { name: 'Ask this node' }).click();
-    await page.getByLabel('Answer').getByText('"leader": "n0"').waitFor();
+    await page.getByRole('button', { name: 'Send request' }).click();
+    await page.getByLabel('Response').getByText('"leader": "n0"').waitFor();
     await assertAccessible(page);
     await assertFits(page);
     assert.deepEqual(wrong, []);

@@ -79,7 +79,7 @@ scenario('what happened when', { size: 3 }, async (cluster, step) => {
     await step('the page: parts of the time, rows by step, what needs somebody', async () => {
       const { page, wrong } = await openPage(node, '/runs/latest?view=time&module=flaky');
       await page.getByText(/flaky .* ran \d/).waitFor();
-      await page.getByText('an earlier execution').waitFor();
+      await page.getByText('earlier execution').waitFor();
       await assertAccessible(page);
       const box = await page.locator('.painted canvas').boundingBox();
       assert.ok(box !== null);
@@ -90,11 +90,11 @@ scenario('what happened when', { size: 3 }, async (cluster, step) => {
       await page.waitForURL(/part=\d+-\d+/);
       const [, from, to] = /part=(\d+)-(\d+)/.exec(page.url())!;
       assert.ok(Number(from) > 0 && Number(to) > Number(from));
-      await page.getByRole('button', { name: 'Earlier' }).press('Enter');
-      await page.getByRole('button', { name: 'Whole run' }).press('Enter');
+      await page.getByRole('button', { name: 'Pan left' }).press('Enter');
+      await page.getByRole('button', { name: 'Reset zoom' }).press('Enter');
       await page.waitForURL((url) => !url.searchParams.has('part'));
       await page.getByRole('button', { name: 'By step' }).click();
-      await page.getByRole('button', { name: 'Fold idle time' }).click();
+      await page.getByRole('button', { name: 'Collapse idle time' }).click();
       await page.waitForURL(/rows=steps&idle=folded/);
 
       await tell(node, 'queue:pause', { reason: 'backup' });
@@ -105,7 +105,7 @@ scenario('what happened when', { size: 3 }, async (cluster, step) => {
         .first()
         .waitFor();
       await assertAccessible(page);
-      await page.getByRole('button', { name: 'Go on' }).click();
+      await page.getByRole('button', { name: 'Resume' }).click();
       await page.getByText('The queue is paused: backup.').waitFor({ state: 'detached' });
       assert.deepEqual(wrong, []);
       await page.close();

@@ -43,7 +43,7 @@ scenario('the page', { size: 3, skip: noBrowser }, async (cluster, step) => {
 
   await step('the first view says that the cluster is well, and what failed', async () => {
     const { page, wrong } = await openPage(node, '/');
-    await page.getByText(/n\d leads · 3 machines · any one node can fail/).waitFor();
+    await page.getByText(/Leader: n\d · 3 nodes · any one node can fail/).waitFor();
     await page.getByRole('link', { name: /album/ }).first().waitFor();
     await assertAccessible(page);
     assert.deepEqual(wrong, []);
@@ -70,13 +70,13 @@ scenario('the page', { size: 3, skip: noBrowser }, async (cluster, step) => {
       await page.getByRole('searchbox').fill('shrink[0]');
       await page.getByRole('button', { name: 'shrink (one.jpg)' }).press('Enter');
       await page
-        .getByRole('region', { name: 'What shrink (one.jpg) printed' })
+        .getByRole('region', { name: 'Logs of shrink (one.jpg)' })
         .getByText('reading one.jpg')
         .waitFor();
       assert.equal(new URL(page.url()).searchParams.get('module'), 'shrink[0]');
       await page.reload();
       await page.getByRole('heading', { name: 'shrink (one.jpg)' }).waitFor();
-      const search = page.getByRole('searchbox', { name: 'Find modules by name' });
+      const search = page.getByRole('searchbox', { name: 'Search modules by name' });
       assert.equal(await search.inputValue(), 'shrink[0]');
       assert.deepEqual(wrong, []);
       await page.close();
@@ -87,15 +87,15 @@ scenario('the page', { size: 3, skip: noBrowser }, async (cluster, step) => {
     const { page, wrong } = await openPage(node, `/runs/${runId}?view=steps`);
     const card = page.getByRole('button', { name: /^shrink × 2/ });
     await card.press('Enter');
-    await page.getByText('shrink needs list, and is needed by nothing.').waitFor();
+    await page.getByText('shrink depends on: list. Required by: none.').waitFor();
     await page.getByRole('button', { name: 'shrink (one.jpg)' }).waitFor();
     assert.equal(await page.getByRole('region', { name: 'Modules' }).getByRole('row').count(), 3);
     await assertAccessible(page);
-    await page.getByRole('tab', { name: 'Steps' }).press('ArrowRight');
+    await page.getByRole('tab', { name: 'Dependencies' }).press('ArrowRight');
     await page.getByText(/% of the time/).waitFor();
     await assertAccessible(page);
-    await page.getByRole('tab', { name: 'Time' }).press('ArrowRight');
-    const squares = page.getByRole('application', { name: /^All modules/ });
+    await page.getByRole('tab', { name: 'Timeline' }).press('ArrowRight');
+    const squares = page.getByRole('application', { name: /^Grid of all modules/ });
     await squares.press('ArrowRight');
     const last = 'shrink (<b>two</b>.jpg)';
     for (const name of ['list', 'render', 'shrink (one.jpg)']) {
@@ -133,7 +133,7 @@ scenario('the page', { size: 3, skip: noBrowser }, async (cluster, step) => {
       await page
         .getByLabel('film')
         .setInputFiles({ name: 'film.mkv', mimeType: '', buffer: Buffer.alloc(300_000) });
-      await page.getByText('film.mkv is here').waitFor();
+      await page.getByText('film.mkv uploaded').waitFor();
       await assertAccessible(page);
       await page.getByRole('button', { name: 'Start' }).dblclick();
       await page.waitForURL(/\/runs\//);
@@ -158,16 +158,16 @@ scenario('the page', { size: 3, skip: noBrowser }, async (cluster, step) => {
     async () => {
       const { page, wrong } = await openPage(node, '/machines?add=yes');
       await page.getByText(/^SKEIN_KEY=… .* --bootstrap /).waitFor();
-      const box = page.getByRole('listitem').filter({ hasText: `If ${third.name} died now` });
-      await box.getByText(`If ${third.name} died now`).click();
+      const box = page.getByRole('listitem').filter({ hasText: `What if ${third.name} fails?` });
+      await box.getByText(`What if ${third.name} fails?`).click();
       await box
         .getByText('After that, the cluster cannot tolerate another voter failure.')
         .waitFor();
       await assertAccessible(page);
-      await box.getByRole('button', { name: 'Give it no new work' }).click();
-      await box.getByText('takes no new work').waitFor();
-      await box.getByRole('button', { name: 'Give it work again' }).click();
-      await box.getByRole('button', { name: 'Give it no new work' }).waitFor();
+      await box.getByRole('button', { name: 'Drain', exact: true }).click();
+      await box.getByText('⏸ draining').waitFor();
+      await box.getByRole('button', { name: 'Undrain' }).click();
+      await box.getByRole('button', { name: 'Drain', exact: true }).waitFor();
       assert.deepEqual(wrong, []);
       await page.close();
     },
@@ -180,7 +180,7 @@ scenario('the page', { size: 3, skip: noBrowser }, async (cluster, step) => {
     for (const path of ['/', '/machines?add=yes', '/new', ...paths.map((query) => run + query)]) {
       await page.goto(new URL(path, page.url()).href);
       await page
-        .getByText(/ leads · /)
+        .getByText(/Leader: \S+ · /)
         .first()
         .waitFor();
       await assertFits(page);
@@ -192,22 +192,20 @@ scenario('the page', { size: 3, skip: noBrowser }, async (cluster, step) => {
     const leader = await cluster.leader();
     const [watched] = cluster.others(leader) as [TestNode];
     const { page } = await openPage(watched, '/');
-    await page.getByText(/ leads · /).waitFor();
+    await page.getByText(/Leader: \S+ · /).waitFor();
     leader.kill('SIGKILL');
     const names = cluster.others(leader).map(({ name }) => name);
-    await page.getByText(new RegExp(`(?:${names.join('|')}) leads · `)).waitFor();
-    await page.getByText(`${leader.name} missing`).waitFor();
+    await page.getByText(new RegExp(`Leader: (?:${names.join('|')}) · `)).waitFor();
+    await page.getByText(`${leader.name} unreachable`).waitFor();
     await page.close();
   });
 
   await step('the node behind the page is killed: what is seen is called old', async () => {
     const [watched] = cluster.alive as [TestNode];
     const { page } = await openPage(watched, '/');
-    await page.getByText(/ leads · /).waitFor();
+    await page.getByText(/Leader: \S+ · /).waitFor();
     watched.kill('SIGKILL');
-    await page
-      .getByText(`✗ The node ${watched.name}, which shows this page, has not answered`)
-      .waitFor();
+    await page.getByText(`✗ This node (${watched.name}) has not responded`).waitFor();
     await page.close();
   });
 });

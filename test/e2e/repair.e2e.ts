@@ -32,7 +32,10 @@ scenario('second copies', { size: 1 }, async (cluster, step) => {
     await cluster.ready();
     await until('the report', async () => (await second.status()).replication?.outOfSpace);
     const { stdout } = await cli(second, 'status');
-    assert.match(stdout, /^Losses: +losing a node now could lose data: 4 files .* only one copy/m);
+    assert.match(
+      stdout,
+      /^Tolerance: +losing a node now could lose data: 4 files .* only one copy/m,
+    );
     assert.match(stdout, /^Files: +4 \(.+\) with only one copy, no other node has space$/m);
     assert.equal(await metric(second, 'skein_single_copy_files'), 4);
     assert.ok((await metric(second, 'skein_single_copy_bytes')) > 700_000);

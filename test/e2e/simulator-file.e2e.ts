@@ -18,7 +18,7 @@ scenario('the simulator as a file', oneNode, async (cluster, step) => {
       const file = path.join(folder, 'made.html');
       execFileSync(process.execPath, ['sim/main.ts', '--live', file]);
       const { page, wrong } = await openAddress(addressOf('made.html'));
-      await page.getByText(/^anser leads; any two /).waitFor();
+      await page.getByText(/^anser is the leader\. .* 2 voter failures/).waitFor();
       await page.getByRole('button', { name: /^Kill anser/ }).click();
       await page.getByText('anser is killed.').waitFor();
       await page.getByText(/is elected and leads/).waitFor();
@@ -29,7 +29,7 @@ scenario('the simulator as a file', oneNode, async (cluster, step) => {
 
     await step('saved from the page of a node: it plays what was played there', async () => {
       const there = await openPage(cluster.node('n0'), '/simulator');
-      await there.page.getByRole('button', { name: 'a film to encode' }).click();
+      await there.page.getByRole('button', { name: 'Encode a film' }).click();
       await there.page.getByText('film begins: 26 steps.').waitFor();
       const saving = there.page.waitForEvent('download');
       await there.page.getByRole('button', { name: 'Save as a file' }).click();

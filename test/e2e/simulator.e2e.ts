@@ -11,12 +11,12 @@ scenario('the simulator', oneNode, async (cluster, step) => {
 
   await step('a click kills the leader, and the page says what comes of it', async () => {
     const { page, wrong } = await openPage(node, '/simulator');
-    await page.getByText(/^anser leads; any two /).waitFor();
-    await page.getByRole('button', { name: 'a film to encode' }).click();
+    await page.getByText(/^anser is the leader\. .* 2 voter failures/).waitFor();
+    await page.getByRole('button', { name: 'Encode a film' }).click();
     await page.getByText('film begins: 26 steps.').waitFor();
     await page.getByRole('button', { name: /^anser/ }).click();
     await assertAccessible(page);
-    await page.getByRole('button', { name: 'Kill it' }).click();
+    await page.getByRole('button', { name: /^Kill The process/ }).click();
     await page.getByText('anser is killed.').waitFor();
     await page.getByText(/is elected and leads/).waitFor();
     await assertAccessible(page);
@@ -38,7 +38,7 @@ scenario('the simulator', oneNode, async (cluster, step) => {
     const there = await openPage(node, new URL(page.url()).hash.replace('#', '/simulator#'));
     await there.page.getByText(cut).waitFor();
     assert.equal(await timeOf(there.page, cut), await timeOf(page, cut));
-    await page.getByRole('button', { name: 'Mend the network' }).click();
+    await page.getByRole('button', { name: 'Heal the network' }).click();
     await page.getByText('All machines reach each other again.').waitFor();
     assert.deepEqual([...wrong, ...there.wrong], []);
     await there.page.close();
@@ -59,11 +59,11 @@ scenario('the simulator', oneNode, async (cluster, step) => {
     await page.keyboard.press('Enter');
     await page.getByText('branta loses power.').waitFor();
     await page.getByRole('button', { name: 'Pause' }).press('Enter');
-    await page.getByRole('slider', { name: 'Moment' }).press('Home');
-    await branta.filter({ hasText: 'votes' }).waitFor();
-    await page.getByText('Part the network').press('Enter');
+    await page.getByRole('slider', { name: 'Timeline' }).press('Home');
+    await branta.filter({ hasText: 'voter' }).waitFor();
+    await page.getByText('Partition the network').press('Enter');
     await page.getByRole('checkbox', { name: 'anser' }).press('Space');
-    await page.getByRole('button', { name: 'Part them' }).press('Enter');
+    await page.getByRole('button', { name: 'Create partition' }).press('Enter');
     await page.getByText('Parts of the network are cut: ').waitFor();
     assert.equal(await page.getByText('branta loses power.').count(), 0);
     assert.match(page.url(), /&do=0ms\+cut\+1\/2,3,4,5$/);
@@ -81,13 +81,13 @@ scenario('the simulator and real machines', oneNode, async (cluster, step) => {
     const runId = await cluster.submit(node, work, 'cancelled');
     await cluster.run(runId, 'is under way', ({ phase }) => phase === 'running');
     const { page, wrong } = await openPage(node, '/machines');
-    await page.getByText('If n0 died now').click();
-    await page.getByRole('link', { name: 'Play it through' }).click();
+    await page.getByText('What if n0 fails?').click();
+    await page.getByRole('link', { name: 'Simulate this failure' }).click();
     await page.getByRole('button', { name: /^n0/ }).filter({ hasText: 'render' }).waitFor();
     await page.getByText('n0 loses power.').waitFor();
-    await page.getByText('Nobody can lead.').waitFor();
+    await page.getByText('No quorum.').waitFor();
     await page.getByRole('list', { name: 'Runs' }).getByText('<i>film</i> #').waitFor();
-    await page.getByText('My machines').click();
+    await page.getByText('My cluster').click();
     await assertAccessible(page);
     // Whoever gets the address has no node to ask.
     const there = await openPage(node, `/simulator${new URL(page.url()).hash}`);
@@ -102,9 +102,9 @@ scenario('the simulator and real machines', oneNode, async (cluster, step) => {
     const { page } = await openPage(node, '/simulator#machines=<b>x</b>:2&do=5s+explode+1');
     await page
       .getByRole('alert')
-      .getByText(/cannot be played: .*explode/)
+      .getByText(/cannot be replayed: .*explode/)
       .waitFor();
-    await page.getByText(/^anser leads/).waitFor();
+    await page.getByText(/^anser is the leader\. The cluster/).waitFor();
     await page.close();
   });
 
