@@ -1,4 +1,7 @@
-/** The API of this node, from the document that it has of itself: what each operation takes and answers, and how to call it. */
+/**
+ * The API page. It is generated from the node's OpenAPI document and shows the request, response
+ * and `curl` command of each operation.
+ */
 import { useSignal } from '@preact/signals';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import { ask } from './api/api.ts';
@@ -17,7 +20,7 @@ import {
 import { Worded } from './ui/components.tsx';
 import { query, setQuery } from './route.ts';
 
-/** Characters of an answer that are shown. */
+/** Longer responses are truncated to this many characters. */
 const SHOWN_MAX = 20_000;
 
 export function ApiPage() {
@@ -104,7 +107,7 @@ function Operation({ operation, schemas }: { operation: ApiOperation; schemas: S
 function Details({ operation, schemas }: { operation: ApiOperation; schemas: Schemas }) {
   const { parameters, body, answer, status: code } = operation;
   const [newest] = runs.value ?? [];
-  // What is there, so that the line works as it stands.
+  // Use a real node and run in the example, so that the command works when pasted.
   const known = {
     ...(status.value && { node: status.value.node.name }),
     ...(newest && { run: newest.shortId }),
@@ -155,7 +158,10 @@ function Curl({ text }: { text: string }) {
   );
 }
 
-/** Nothing changes by GET, so it may be tried. */
+/**
+ * A button that sends a GET request and shows the response. GET requests are safe to try because
+ * they change nothing.
+ */
 function Ask({ path }: { path: string }) {
   const answer = useSignal('');
   const look = async (): Promise<void> => {

@@ -1,9 +1,9 @@
-/** For whoever is not the node's own user on its own machine. */
+/** The login form, shown to everyone except the node's own user on the node's host. */
 import { signal } from '@preact/signals';
 import type { TargetedSubmitEvent } from 'preact';
 import { tell } from './api/api.ts';
 
-/** Why the last try did not work. */
+/** The error message of the last login attempt. */
 export const refused = signal('');
 
 export function Login() {

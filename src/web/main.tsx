@@ -1,4 +1,4 @@
-/** The page of a node. */
+/** The entry point of the web UI. */
 import { render } from 'preact';
 import { isLockedOut, isSilent, watchCluster } from './api/cluster.ts';
 import { overlay } from './ui/keys.ts';
@@ -10,7 +10,8 @@ import { path } from './route.ts';
 import { Run } from './run/run.tsx';
 import { Top } from './ui/header.tsx';
 import { PartitionWarning } from './api/writes.tsx';
-// Late parts share them. From here they come at once, and not after the part that needs them.
+// Lazily loaded chunks share these files. Importing them here loads them up front, instead of after
+// the chunk that needs them.
 import './ui/canvas.ts';
 import './machines/machine-head.tsx';
 

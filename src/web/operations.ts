@@ -1,4 +1,7 @@
-/** The node's own API document as the page shows it. Pure, so that it is tested without a browser. */
+/**
+ * Converts the node's OpenAPI document to the data for the API page. This file does not use the
+ * DOM, so it can be tested without a browser.
+ */
 
 export interface Schema {
   readonly $ref?: string;
@@ -41,7 +44,7 @@ export interface ApiDocument {
 
 export interface Field {
   readonly name: string;
-  /** How many objects it is in. */
+  /** The nesting depth of the field; 0 is the top level. */
   readonly depth: number;
   readonly type: string;
   readonly text: string;
@@ -54,13 +57,13 @@ export interface ApiOperation {
   readonly path: string;
   readonly summary: string;
   readonly parameters: readonly Parameter[];
-  /** Of the request: its type and schema. */
+  /** The media type and schema of the request body. */
   readonly body: readonly [type: string, schema: Schema] | undefined;
   readonly status: string;
   readonly answer: readonly [type: string, schema: Schema] | undefined;
 }
 
-/** Objects in objects are listed down to here. */
+/** Nested objects are listed down to this depth. */
 const DEPTH_MAX = 3;
 
 export function operationsOf({ paths }: ApiDocument): ApiOperation[] {
@@ -95,7 +98,7 @@ export class Schemas {
     this.#named = components.schemas;
   }
 
-  /** Behind its name, and behind "or null". */
+  /** Resolves references and unwraps nullable types. */
   plain(schema: Schema): Schema {
     const name = schema.$ref?.split('/').at(-1);
     if (name !== undefined) return this.plain(this.#named[name] ?? {});
@@ -103,7 +106,7 @@ export class Schemas {
     return choices.length === 1 ? this.plain(choices[0]!) : schema;
   }
 
-  /** What might be sent or answered. */
+  /** Returns an example value for a schema. */
   example(schema: Schema, depth = 0): unknown {
     if (schema.examples !== undefined) return schema.examples[0];
     const plain = this.plain(schema);
@@ -162,7 +165,10 @@ export class Schemas {
   }
 }
 
-/** @param known values for parameters of the path that exist here, by their names. */
+/**
+ * Returns a `curl` command for an operation.
+ * @param known Real values for path parameters, by parameter name.
+ */
 export function curlOf(
   { method, path, parameters, body, answer }: ApiOperation,
   schemas: Schemas,
@@ -199,12 +205,12 @@ export function pathOf(
   );
 }
 
-/** For a shell. */
+/** Quotes text for a POSIX shell. */
 function quoted(text: string): string {
   return `'${text.replaceAll("'", String.raw`'\''`)}'`;
 }
 
-/** Every word has to be in it. */
+/** Whether the operation's method, path and summary contain every word of the search text. */
 export function fits({ method, path, summary }: ApiOperation, wanted: string): boolean {
   const text = `${method} ${path} ${summary}`.toLowerCase();
   return wanted

@@ -1,4 +1,4 @@
-/** The views that have an address of their own, as they stand on top. */
+/** The path and label of each page in the navigation bar, in display order. */
 export const pages = [
   ['/', 'Overview'],
   ['/runs', 'Runs'],

@@ -1,4 +1,7 @@
-/** The address of the page is its state: what is chosen and filtered can be sent to a colleague. */
+/**
+ * Client-side routing. Selections and filters are stored in the URL, so that any view can be shared
+ * as a link.
+ */
 import { computed, signal } from '@preact/signals';
 
 const current = signal(new URL(location.href));
@@ -9,19 +12,26 @@ addEventListener('popstate', () => {
   current.value = new URL(location.href);
 });
 
-/** A part of the query; '' when it is not there. */
+/** Returns a query parameter, or '' if it is absent. */
 export function query(name: string): string {
   return current.value.searchParams.get(name) ?? '';
 }
 
-/** Goes to another view. @param parts of the query; '' leaves one out. */
+/**
+ * Navigates to another page.
+ * @param parts Query parameters to set. An empty value removes the parameter.
+ */
 export function go(to: string, parts: Readonly<Record<string, string>> = {}): void {
   show(new URL(to, location.origin), parts, true);
 }
 
-/** Changes parts of the query; '' leaves one out. Typing into a filter makes no history. */
+/**
+ * Updates query parameters; an empty value removes one. A history entry is added only if `isStep`
+ * is true, so typing in a filter does not fill the history.
+ */
 export function setQuery(parts: Readonly<Record<string, string>>, isStep = false): void {
-  // A line of a log, and what is looked for in it, are those of one module.
+  // The selected log line and the log search belong to one module, so clear them when the module
+  // changes.
   const ofModule = 'module' in parts ? { line: '', text: '' } : {};
   show(new URL(current.value), { ...ofModule, ...parts }, isStep);
 }
@@ -35,12 +45,15 @@ function show(url: URL, parts: Readonly<Record<string, string>>, isStep: boolean
   current.value = url;
 }
 
-/** All other clicks on a link are the browser's. */
+/**
+ * Whether this is a left click without modifier keys. Other clicks on links are left to the
+ * browser.
+ */
 export function isPlain({ button, ctrlKey, metaKey, shiftKey, altKey }: MouseEvent): boolean {
   return button === 0 && !ctrlKey && !metaKey && !shiftKey && !altKey;
 }
 
-/** For links within the page. */
+/** The click handler for internal links, which navigates without reloading the page. */
 export function follow(event: MouseEvent): void {
   const link = event.currentTarget as HTMLAnchorElement;
   if (!isPlain(event)) return;

@@ -1,12 +1,15 @@
-/** The page's side of the simulator: a cluster of real node code, in a thread of its own. */
+/** Starts the simulator, which runs a cluster of real node code in a web worker. */
 import type { Reply } from '../../sim/browser/messages.ts';
 import type { SessionView } from '../../sim/browser/view.ts';
 import type { Simulator } from './simulator/engine.ts';
 
-/** Address of the program that simulates; the build knows it. */
+/** The URL of the worker script, set by the build. */
 declare const SIMULATOR_PROGRAM: string;
 
-/** Browsers that know trusted types start a program only if a policy that the page was allowed vouches for its address. */
+/**
+ * The part of the Trusted Types API used here. Browsers that enforce it start a worker only from a
+ * URL created by an allowed policy.
+ */
 interface TrustedTypes {
   createPolicy(
     name: string,
@@ -16,7 +19,9 @@ interface TrustedTypes {
 
 let policy: Pick<ReturnType<TrustedTypes['createPolicy']>, 'createScriptURL'> | undefined;
 
-/** @param program its address, where it is not a file beside the page. */
+/**
+ * @param program The URL of the worker script. Pass it when the script is not served by the node.
+ */
 export function startSimulator(program = SIMULATOR_PROGRAM): Simulator {
   const { trustedTypes } = globalThis as { readonly trustedTypes?: TrustedTypes };
   const same = { createScriptURL: (address: string) => address };

@@ -1,4 +1,4 @@
-/** Modules on the slots of machines, and the picture that is made of them. */
+/** Tests the assignment of executions to timeline lanes, and the geometry of the charts. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import fc from 'fast-check';

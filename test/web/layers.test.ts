@@ -1,4 +1,4 @@
-/** Cards in layers: nothing overlaps, and every line goes forward. */
+/** Tests the layered graph layout: cards never overlap, and every edge points forward. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import fc from 'fast-check';
@@ -25,7 +25,8 @@ test('a line that a longer way says already is left out; others pass between the
       [1, 2],
     ],
   );
-  // 0 → 1 → 2 → 4, 3 → 4 and 0 → 5 → 4: five passes the layer of 2.
+  // The edges are 0 → 1 → 2 → 4, 3 → 4 and 0 → 5 → 4, so the edge from 5 crosses the layer of card
+  // 2.
   const { cards, lines } = layOut([[], [0], [1], [], [2, 3, 5], [0]]);
   const long = lines.find(({ from, to }) => from === 5 && to === 4)!;
   assert.equal(long.through.length, 3);

@@ -1,4 +1,4 @@
-/** What modules print is text: coloured where they say so, and never anything else. */
+/** Tests that module output is rendered as text with ANSI colours, and never as markup. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { linesOf } from '../../src/web/logs/log-text.ts';

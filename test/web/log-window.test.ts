@@ -1,11 +1,14 @@
-/** The part of a log that the page holds: lines with their places, whatever comes in whichever pieces, and never too much. */
+/**
+ * Tests that the log window tracks line positions however the output is chunked, and that its size
+ * stays bounded.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
 import type { LogEventJson } from '../../src/io/http/views/events.ts';
 import { between, LogWindow, placeOf } from '../../src/web/logs/log-window.ts';
 
-/** As the node tells it, in pieces of so many characters. */
+/** Returns the log events that a node would send for `text`, in chunks of `piece` characters. */
 function told(text: string, piece: number, fence = 1, from = 0): LogEventJson[] {
   const events: LogEventJson[] = [];
   let offset = from;
@@ -41,7 +44,7 @@ test('lines have the places of their first bytes, in whichever pieces they come,
         const whole = new LogWindow();
         for (const event of told(text, piece)) whole.take(event);
         assert.deepEqual(shown(whole), expected);
-        // From the beginning of a line on, and then what stands before that.
+        // Load from the start of a line in the middle, then prepend the earlier text.
         const start = text.lastIndexOf('\n', middle) + 1;
         const later = new LogWindow();
         const before = text.slice(0, start);

@@ -1,4 +1,4 @@
-/** What a run waited for, and the sentence that says what to do. */
+/** Tests the critical path of a run and the advice derived from it. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { moduleOf, timesOf } from '../../src/web/run/executions.ts';

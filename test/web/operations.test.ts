@@ -1,4 +1,7 @@
-/** Goal: what the page says of the API is true: every example is taken, and every line can be pasted into a shell. */
+/**
+ * Tests that the API page is accurate: the node accepts every example body, and every command can
+ * be pasted into a shell.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { testServer } from '../io/http/support.ts';

@@ -1,4 +1,4 @@
-/** The list of a run in other orders. */
+/** Tests the sort orders of a run's module list. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { ordered } from '../../src/web/run/orders.ts';

@@ -1,4 +1,4 @@
-/** What changes all the time is drawn again, but not for each change. */
+/** Tests that redraw requests are coalesced. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Pace } from '../../src/web/ui/redraw.ts';
@@ -14,7 +14,7 @@ test('many who ask get one drawing; who asks while it is drawn gets another', (t
   assert.equal(drawn, 0);
   t.mock.timers.tick(16);
   assert.equal(drawn, 1);
-  // The end of the drawing, the rest, the next one.
+  // Advance through three timers: the end of the redraw, the pause, and the next redraw.
   for (let i = 0; i < 3; i++) t.mock.timers.tick(100);
   assert.equal(drawn, 2);
   pace.ask();

@@ -1,4 +1,4 @@
-/** What the page knows of a run: the node's columns, and what events change in them. */
+/** Tests the browser's model of a run: loading the run table and applying events. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { RunEventJson } from '../../src/io/http/views/events.ts';
@@ -7,7 +7,7 @@ import { RunModel } from '../../src/web/run/run-model.ts';
 
 const submittedAt = '2026-03-01T12:00:00.000Z';
 
-/** Modules by phase. `shrink` has two items. */
+/** Returns a run table with modules in several phases. `shrink` has two items. */
 function table(more: Partial<RunTableJson> = {}): RunTableJson {
   return {
     sequence: 10,

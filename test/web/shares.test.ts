@@ -1,4 +1,4 @@
-/** A bar of progress. */
+/** Tests the segments of a progress bar. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { noCounts } from '../../src/web/run/run-model.ts';

@@ -1,4 +1,4 @@
-/** Every module as a square. */
+/** Tests the layout of the module grid. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Squares } from '../../src/web/run/squares.ts';

@@ -1,4 +1,4 @@
-/** Thousands of modules as a handful of steps. */
+/** Tests the grouping of modules into steps. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { around, groupName, stepsOf, sumOf } from '../../src/web/run/steps.ts';

@@ -1,4 +1,4 @@
-/** Tabs of one browser share its few connections to a node. */
+/** Tests how the tabs of one browser share its connections to a node. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Places } from '../../src/web/api/tab-slots.ts';
@@ -15,7 +15,7 @@ test('the first tabs hold their streams; who comes later reads in turns, until o
   second.heard(first.news, 0);
   third.heard(second.news, 5000);
   assert.deepEqual(free(5000), [4, 1, 0]);
-  // The second one is hidden, the first one was ended without a word.
+  // The second tab is now hidden, and the first was closed without notice.
   second.wanted = 0;
   third.heard(second.news, 6000);
   assert.equal(third.free(6000), 1);

@@ -1,4 +1,7 @@
-/** Goal: each time has its place and each place its time, also where idle time is folded and a part is shown. */
+/**
+ * Tests that times and x positions convert both ways, including with zoom and collapsed idle
+ * periods.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import fc from 'fast-check';

@@ -1,4 +1,4 @@
-/** The picture of a run over time is painted whole, wherever its bars lie. */
+/** Tests that the whole timeline is painted even if a bar lies at its edge. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Bars } from '../../src/web/run/bars.ts';

@@ -1,4 +1,7 @@
-/** What the page asks of the node that serves it. The types are those of the node's own answers. */
+/**
+ * The web UI's HTTP client for the node that serves it. The response types are shared with the
+ * server.
+ */
 import type { BlobFilesJson } from '../../io/http/views/blobs.ts';
 import type {
   ActivityJson,
@@ -21,7 +24,7 @@ import type {
   RunExplanationJson,
 } from '../../io/http/views/queue.ts';
 
-/** Paths, by the answer that they give. */
+/** The response type of each endpoint in `paths`. */
 export interface Answers {
   readonly status: StatusJson;
   readonly nodes: NodeListJson;
@@ -67,16 +70,22 @@ export const paths = {
   pipeline: (run: string) => `runs/${encodeURIComponent(run)}/pipeline`,
 } as const satisfies { readonly [name in keyof Answers]: (...names: string[]) => string };
 
-/** A node that does not tell its own status for so long is taken for gone: better said early than old news shown as new. */
+/**
+ * Timeout for status requests. It is short because reporting an unresponsive node early is better
+ * than showing stale data as current.
+ */
 const SILENT_MS = 1500;
-/** Some answers come from the leader, after an election if need be. */
+/**
+ * Timeout for other requests. Some are forwarded to the leader and may have to wait for an
+ * election.
+ */
 const ANSWER_MS = 20_000;
 
-/** An answer that says no, in the words of the node. */
+/** An error response from the node, with the node's message. */
 export class Refusal extends Error {
   readonly status: number;
   readonly hint: string;
-  /** Places in what was sent, where they can be named. */
+  /** Errors at specific locations in the request, if the node could locate them. */
   readonly problems: readonly unknown[];
 
   constructor({ status, detail, hint = '', problems = [] }: RefusalInit) {
@@ -89,7 +98,11 @@ export class Refusal extends Error {
 
 type RefusalInit = Pick<ProblemJson, 'status' | 'detail' | 'hint' | 'problems'>;
 
-/** @param problem undefined or null when the answer was none of the node's. */
+/**
+ * Converts an error response to a `Refusal`.
+ * @param problem The parsed body, or undefined or null if the body was not a problem document from
+ * the node.
+ */
 export function refusalOf(
   status: number,
   problem: RefusalInit | null | undefined,
@@ -98,18 +111,24 @@ export function refusalOf(
   return new Refusal(problem ?? { status, detail: text });
 }
 
-/** By how much the clock of the node is ahead of this browser's, ms: ages are told by the node's. */
+/**
+ * How far the node's clock is ahead of the browser's, in ms. Ages are computed with the node's
+ * clock.
+ */
 let ahead = 0;
 
 export function nodeNow(): number {
   return Date.now() + ahead;
 }
 
-/** @throws Refusal when the node says no, TypeError when it does not answer. */
+/**
+ * Sends a request to the node's API.
+ * @throws Refusal on an error response, or TypeError if the node does not respond.
+ */
 export async function ask(path: string, init: RequestInit = {}): Promise<Response> {
   const response = await fetch(`/api/v1/${path}`, init);
   const date = Date.parse(response.headers.get('date') ?? '');
-  // The header has whole seconds: a difference below that is none.
+  // The Date header has a resolution of one second, so small differences are ignored.
   if (Math.abs(date - Date.now() - ahead) > 1500) ahead = date + 500 - Date.now();
   if (response.ok) return response;
   const problem = (await response.json().catch(() => undefined)) as ProblemJson | undefined;
@@ -127,7 +146,7 @@ export async function get<Name extends keyof Answers>(
   return (await response.json()) as Answers[Name];
 }
 
-/** Verbs such as `runs/RUN:cancel`. */
+/** Sends a POST request, such as `runs/RUN:cancel`, and returns the parsed response. */
 export async function tell(
   path: string,
   body?: unknown,

@@ -1,4 +1,7 @@
-/** What is always true of the cluster: who leads, what may be lost, whether this node still answers. */
+/**
+ * Cluster state shared by all views: the status, the nodes, recent runs, and whether this node is
+ * responding.
+ */
 import { computed, signal } from '@preact/signals';
 import type { NodeChangesJson, NodeListJson, StatusJson } from '../../io/http/views/cluster.ts';
 import type { RunSummaryJson } from '../../io/http/views/runs.ts';
@@ -7,24 +10,27 @@ import type { StreamEvent } from './event-parser.ts';
 import { followEvents } from './event-stream.ts';
 
 const TICK_MS = 500;
-/** The node says every second that it lives. When it does not for so long, better say that than show old news as new. */
+/**
+ * The node sends a heartbeat every second. After this long without one, the web UI marks its data
+ * as stale.
+ */
 const SILENT_MS = 1500;
-/** However many events come, the list of runs is asked for no more often. */
+/** Minimum interval between requests for the run list, however many events arrive. */
 const REFRESH_MS = 250;
 
 export const status = signal<StatusJson | undefined>(undefined);
 export const nodes = signal<NodeListJson['nodes']>([]);
 export const runs = signal<readonly RunSummaryJson[] | undefined>(undefined);
-/** The node asks for its token. */
+/** Whether the node requires the user to log in with its token. */
 export const isLockedOut = signal(false);
-/** Since when the node has not answered, ms; 0 = it does. */
+/** When the node last responded, in ms since the epoch, or 0 while it is responding. */
 export const silentSince = signal(0);
-/** Moves once a second: for everything that says how long ago something was. */
+/** The current time, updated once a second. Relative times such as "5 s ago" depend on it. */
 export const now = signal(nodeNow());
 
 export const isSilent = computed(() => silentSince.value !== 0);
 
-/** Follows the cluster for as long as the page is seen. */
+/** Keeps the cluster signals up to date while the tab is visible. */
 export function watchCluster(): void {
   let endEvents: (() => void) | undefined;
   let heardAt = performance.now();
@@ -67,7 +73,7 @@ export function watchCluster(): void {
     isRefreshing = true;
     while (isMissed) {
       isMissed = false;
-      // Without an answer the next event tries again.
+      // If the request fails, keep the old list. The next event triggers a retry.
       runs.value = await get('runs').then(
         (list) => list.runs,
         () => runs.value,
@@ -77,7 +83,7 @@ export function watchCluster(): void {
     isRefreshing = false;
   };
   const tick = (): void => {
-    // Whoever has the token loads the page again.
+    // There is no need to poll while locked out, because logging in reloads the page.
     if (isLockedOut.value) return;
     if (document.hidden) {
       endEvents?.();
@@ -94,7 +100,7 @@ export function watchCluster(): void {
   tick();
 }
 
-/** The machines with what is new of them, in the order of their names. */
+/** Returns the node list with the changes applied, sorted by name. */
 function changed({ nodes: news, gone }: NodeChangesJson): NodeListJson['nodes'] {
   const known = new Map(nodes.value.map((node) => [node.nodeId, node]));
   for (const node of news) known.set(node.nodeId, node);

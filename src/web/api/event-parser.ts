@@ -1,4 +1,4 @@
-/** Server-sent events, as they come over the wire. Pure. */
+/** Parses the wire format of server-sent events. This file has no side effects. */
 
 export interface StreamEvent {
   readonly type: string;
@@ -6,7 +6,7 @@ export interface StreamEvent {
   readonly data: string;
 }
 
-/** Text in any pieces → events. */
+/** An incremental parser that accepts text split at any point and returns the completed events. */
 export class EventParser {
   #rest = '';
 

@@ -1,6 +1,6 @@
 /**
- * Reads server-sent events by `fetch`: unlike EventSource it can say where to begin, and hears why the node refuses. A stream
- * that breaks off is taken up again after its last event.
+ * Reads server-sent events with `fetch`. Unlike EventSource, `fetch` can start from a given event
+ * ID and can read error responses. A broken stream resumes after its last event.
  */
 import { effect } from '@preact/signals';
 import { ask, Refusal } from './api.ts';
@@ -8,33 +8,42 @@ import { EventParser, type StreamEvent } from './event-parser.ts';
 import { holdStream, type HeldStream } from './held-streams.ts';
 
 interface StreamInit {
-  /** Id of the last event that is known already; '' = none. */
+  /** The ID of the last event that the caller already has, or '' to start without one. */
   readonly after: string;
-  /** Events that came together. */
+  /** Called with each batch of events that arrived together. */
   readonly events: (events: readonly StreamEvent[]) => void;
-  /** Event after which nothing more comes. @default never */
+  /** The event type that ends the stream. By default the stream never ends. */
   readonly last?: string;
   readonly failed?: (refusal: Refusal) => void;
-  /** It has begun, or begun again: without an id before it, something may have been missed. */
+  /**
+   * Called on each connection and reconnection. Events may have been missed if there was no ID to
+   * resume from.
+   */
   readonly begun?: () => void;
-  /** It is asked again after others had their turn, in which nothing could be heard. */
+  /**
+   * Called before a polled stream reconnects. It was disconnected on purpose, so the silence until
+   * now does not indicate a failure.
+   */
   readonly asked?: () => void;
-  /** Anything came: the node lives, also when nothing happens. */
+  /** Called when any data arrives, including heartbeats, which shows that the node is alive. */
   readonly heard?: () => void;
-  /** The node is not there, or was lost. It is asked again. */
+  /** Called when the connection fails or drops. The stream then reconnects. */
   readonly lost?: () => void;
 }
 
 const RETRY_MS = 500;
 const RETRY_MS_MAX = 5000;
-/** Who reads in turns has read all that there is when nothing has come for so long, */
+/** A polled stream counts as caught up, and disconnects, after this long without data. */
 const QUIET_MS = 100;
-/** or makes room after this, */
+/** A polled stream releases its connection after this long even if data is still arriving. */
 const TURN_MS = 1000;
-/** and comes back later: soon enough for who takes a silent node for gone. */
+/**
+ * Delay before a polled stream reconnects. It is short enough that the node is not reported as
+ * unresponsive.
+ */
 const AGAIN_MS = 500;
 
-/** @returns ends it. */
+/** Subscribes to an event stream and returns a function that unsubscribes. */
 export function followEvents(
   path: string,
   { after, events, last = '', failed, begun, asked, heard, lost }: StreamInit,
@@ -92,7 +101,10 @@ function sleep(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
-/** One request: it lasts as long as the stream, or until all was read when other tabs need the connection. */
+/**
+ * One request of a stream. If the stream has a connection slot, the request stays open. Otherwise
+ * it ends once it has caught up, to free the connection for other tabs.
+ */
 class Turn {
   readonly #place: HeldStream;
   readonly #over = new AbortController();

@@ -1,8 +1,11 @@
-/** Which streams of this tab are held, and which are read in turns, since the browser has other tabs (see tab-slots.ts). */
+/**
+ * Decides which of this tab's event streams stay connected and which must poll because other tabs
+ * use the connections. See tab-slots.ts.
+ */
 import { computed, signal, type ReadonlySignal } from '@preact/signals';
 import { Places, type TabNews } from './tab-slots.ts';
 
-/** So often each tab says that it is there. */
+/** Interval at which each tab announces itself to the other tabs. */
 const NEWS_MS = 2000;
 
 const streams = signal<readonly symbol[]>([]);
@@ -11,9 +14,9 @@ const free = signal(places.free(performance.now()));
 const tabs = new BroadcastChannel('skein-streams');
 
 function tell(): void {
-  // Whoever does not look can wait a little.
+  // A hidden tab requests no connection slots, because its updates are not urgent.
   places.wanted = document.hidden ? 0 : streams.peek().length;
-  // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a channel has one origin
+  // oxlint-disable-next-line unicorn/require-post-message-target-origin -- BroadcastChannel takes no target origin
   tabs.postMessage(places.news);
   look();
 }

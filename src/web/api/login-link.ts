@@ -1,11 +1,17 @@
-/** A link that logs in once: `#login=…`, which no server log ever sees. */
+/**
+ * Handles single-use login links. The secret is in the URL fragment (`#login=…`), so it never
+ * appears in server logs.
+ */
 import { tell } from './api.ts';
 
-/** @returns why it did not work; '' when it did, or the address has none. */
+/**
+ * Logs in with the link in the URL. Returns an error message, or '' if the login succeeded or the
+ * URL is not a login link.
+ */
 export async function logInByLink(): Promise<string> {
   const login = /^#login=(.+)$/.exec(location.hash)?.[1];
   if (login === undefined) return '';
-  // Neither the history nor a link that is copied from here keeps it.
+  // Remove the secret from the URL so that it is not kept in the history or in copied links.
   history.replaceState(null, '', location.pathname + location.search);
   return tell('session', { login }).then(
     () => '',
@@ -13,7 +19,8 @@ export async function logInByLink(): Promise<string> {
   );
 }
 
-// Pasted into a tab that shows the page already.
+// Pasting a login link into a tab that already shows the web UI changes only the fragment, so
+// reload explicitly.
 addEventListener('hashchange', () => {
   if (location.hash.startsWith('#login=')) location.reload();
 });

@@ -1,4 +1,4 @@
-/** Starts runs. However often one is asked for, there is one. */
+/** Submits runs with an idempotency key, so that repeated clicks create only one run. */
 import { uuidV7 } from '../../core/lib/uuid-v7.ts';
 import { nodeNow, tell } from './api.ts';
 import { go } from '../route.ts';
@@ -7,16 +7,21 @@ export interface Submission {
   readonly pipeline: string;
   readonly file?: string;
   readonly params?: Readonly<Record<string, unknown>>;
-  /** The earlier run whose files beside the pipeline it takes. */
+  /**
+   * The ID of an earlier run whose accompanying files (those next to its pipeline file) are reused.
+   */
   readonly from?: string;
 }
 
-/** The requests of one form: as long as its content stays the same, so does the run. */
+/** Submits the contents of one form. Submitting the same contents again returns the same run. */
 export class Submitter {
   #key = '';
   #sent = '';
 
-  /** Shows the run when it is accepted. @throws Refusal, TypeError: then it may be asked for again */
+  /**
+   * Submits the run and navigates to it.
+   * @throws Refusal or TypeError, after which it is safe to call this again.
+   */
   async submit(submission: Submission): Promise<void> {
     const content = JSON.stringify(submission);
     if (content !== this.#sent) {

@@ -1,18 +1,25 @@
 /**
- * A browser keeps six connections to a host, for all of its tabs together, and a stream takes one for as long as it lasts. So
- * only the first few streams are held; who has no place reads in turns, and no tab waits for another one to be closed. Pure.
+ * Shares connections between tabs. A browser allows six connections per host across all tabs, and
+ * an event stream occupies one while it is open. Only the first few streams therefore stay
+ * connected. The rest poll, so no tab has to wait for another to close. This file has no side
+ * effects.
  */
 
-/** The others are for everything that is asked once. */
+/**
+ * Maximum number of permanently connected streams. The remaining connections are left for ordinary
+ * requests.
+ */
 const HELD_MAX = 4;
-/** A tab that has not been heard of for so long is gone: browsers end them without a word. */
+/**
+ * A tab that is silent for this long is considered closed. Browsers can end a tab without notice.
+ */
 const GONE_MS = 7000;
 
-/** What a tab tells the others. */
+/** The message that a tab broadcasts to the other tabs. */
 export interface TabNews {
-  /** Of the first tab before that of the second one. */
+  /** The tab's ID. The IDs of older tabs sort first. */
   readonly tab: string;
-  /** Streams that it would hold. */
+  /** The number of streams that the tab wants to keep connected. */
   readonly wanted: number;
 }
 
@@ -29,14 +36,17 @@ export class Places {
     return { tab: this.#tab, wanted: this.wanted };
   }
 
-  /** @returns whether the tab is new here, and has to be told of this one. */
+  /**
+   * Records another tab's broadcast. Returns true if that tab is new, in which case this tab should
+   * announce itself.
+   */
   heard({ tab, wanted }: TabNews, now: number): boolean {
     const isNew = !this.#others.has(tab);
     this.#others.set(tab, { wanted, heardAt: now });
     return isNew;
   }
 
-  /** How many streams this tab may hold. */
+  /** Returns how many streams this tab may keep connected. */
   free(now: number): number {
     let taken = 0;
     for (const [tab, { wanted, heardAt }] of this.#others)

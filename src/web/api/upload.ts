@@ -1,9 +1,9 @@
-/** Files that go to the node. What a broken connection leaves out is sent when the node answers again. */
+/** Uploads files to the node. An interrupted upload resumes when the node responds again. */
 import { ask, Refusal, refusalOf } from './api.ts';
 import type { ProblemJson } from '../../io/http/views/common.ts';
 
 const RETRY_MS = 1000;
-/** Without any byte more for so long an upload is given up. */
+/** An upload fails after this long without progress. */
 const PATIENCE_MS = 60_000;
 
 interface Stored {
@@ -17,12 +17,16 @@ interface UploadState {
 }
 
 export interface UploadOptions {
-  /** Told how many bytes have gone. */
+  /** Called with the number of bytes sent so far. */
   readonly sent: (bytes: number) => void;
   readonly signal: AbortSignal;
 }
 
-/** @throws Refusal when the node says no, TypeError when it does not answer for long */
+/**
+ * Uploads a file and returns its CID.
+ * @throws Refusal on an error response, or TypeError if the upload makes no progress for
+ * `PATIENCE_MS`.
+ */
 export async function upload(file: Blob, { sent, signal }: UploadOptions): Promise<Stored> {
   const key = Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) =>
     byte.toString(16).padStart(2, '0'),
@@ -53,19 +57,20 @@ export async function upload(file: Blob, { sent, signal }: UploadOptions): Promi
   }
 }
 
-/** @returns undefined while the node does not answer. */
+/** Returns the state of an upload on the node, or undefined if the node does not respond. */
 async function stateOf(key: string): Promise<UploadState | undefined> {
   try {
     return (await (await ask(`uploads/${key}`)).json()) as UploadState;
   } catch (error) {
     if (!(error instanceof Refusal)) return undefined;
-    // The node was started anew, and knows nothing of it.
+    // The node has no record of the upload, for example after a restart, so start from the
+    // beginning.
     if (error.status === 404) return { received: 0, finishing: false, stored: null };
     throw error;
   }
 }
 
-/** `fetch` does not tell how much has gone. */
+/** Sends the body with XMLHttpRequest, because `fetch` does not report upload progress. */
 function send(
   query: string,
   body: Blob,

@@ -1,9 +1,12 @@
-/** An answer of the node inside a component. */
+/** A hook that loads API data into a component. */
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import { get, type Answers, type paths } from './api.ts';
 
-/** @param everyMs asked for again so often; 0 = once. @returns undefined until it is there. */
+/**
+ * Fetches an endpoint and returns the response, or undefined until it arrives.
+ * @param everyMs The polling interval, or 0 to fetch once.
+ */
 export function useAnswer<Name extends keyof Answers>(
   name: Name,
   names: Parameters<(typeof paths)[Name]>,
@@ -17,7 +20,7 @@ export function useAnswer<Name extends keyof Answers>(
         (found) => {
           if (isWanted) answer.value = found;
         },
-        // The line on top says when the node does not answer.
+        // Ignore the error, because the header already reports an unresponsive node.
         () => undefined,
       );
     look();

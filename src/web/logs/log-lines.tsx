@@ -1,4 +1,4 @@
-/** Lines that a module printed. */
+/** Renders lines of a module's output. */
 import type { Line } from './log-text.ts';
 
 export function Lines({ lines }: { lines: readonly Line[] }) {

@@ -1,4 +1,7 @@
-/** Reads a log as somebody looks at it: from its end, or around a place, and further where one scrolls to. */
+/**
+ * Loads a log on demand. Reading starts at the end or at a given line, and more is loaded as the
+ * user scrolls.
+ */
 import { signal } from '@preact/signals';
 import type { LogEventJson, LogHitsJson } from '../../io/http/views/events.ts';
 import { ask, Refusal } from '../api/api.ts';
@@ -6,17 +9,17 @@ import { EventParser } from '../api/event-parser.ts';
 import { followEvents } from '../api/event-stream.ts';
 import { LogWindow, type Execution, type LogBlock } from './log-window.ts';
 
-/** Asked for at a time. */
+/** Number of lines per request. */
 const LINES = 400;
 
 export interface LogView {
   readonly blocks: readonly LogBlock[];
   readonly executions: readonly Execution[];
-  /** All that stands before is here. */
+  /** Whether the loaded lines include the start of the log. */
   readonly isWhole: boolean;
-  /** What is printed from now on comes by itself; else there is more to be had below. */
+  /** Whether new output is streamed in. If false, later lines must be loaded with `later`. */
   readonly isLive: boolean;
-  /** The module has ended, and so has its log. */
+  /** Whether the module has finished and its log is complete. */
   readonly isOver: boolean;
   readonly isLoading: boolean;
   readonly problem: string;
@@ -37,7 +40,10 @@ export class LogReader {
   readonly #path: string;
   #window = new LogWindow();
   #stop: () => void = () => undefined;
-  /** Of one who reads further above nothing is taken away, and nothing is added without end. */
+  /**
+   * Whether the user is at the end of the log. While they read further up, no lines are dropped
+   * from the top, and streaming stops when the window is full.
+   */
   isAtEnd = true;
   #turn = 0;
 
@@ -45,7 +51,10 @@ export class LogReader {
     this.#path = logPath(run, module);
   }
 
-  /** @param place of a line; '' = the end. */
+  /**
+   * Opens the log at a line.
+   * @param place The position of the line, or '' for the end of the log.
+   */
   open(place: string): void {
     this.close();
     this.#window = new LogWindow();
@@ -62,7 +71,7 @@ export class LogReader {
     return this.#window.has(place);
   }
 
-  /** What stands before the first line that is here. */
+  /** Loads the lines before the first loaded line. */
   async earlier(): Promise<void> {
     const { isLoading, isWhole } = this.view.peek();
     if (isLoading || isWhole || this.#window.start === '') return;
@@ -72,7 +81,7 @@ export class LogReader {
     this.#change({ isLive: false, isOver: false });
   }
 
-  /** What follows the last line that is here. */
+  /** Loads the lines after the last loaded line. */
   later(): void {
     if (this.view.peek().isLive || this.view.peek().isLoading) return;
     this.#follow(`after=${this.#window.next}`, LINES);
@@ -88,7 +97,10 @@ export class LogReader {
     this.view.value = { ...this.view.peek(), blocks: [...blocks], executions, ...part };
   }
 
-  /** @returns the turn in which it was asked for. */
+  /**
+   * Loads the lines before `place`. Returns the value of `#turn` at the time of the request, so
+   * that the caller can detect that the log was reopened.
+   */
   async #before(place: string, lines: number): Promise<number> {
     const turn = this.#turn;
     this.#change({ isLoading: true });
@@ -108,12 +120,18 @@ export class LogReader {
     return turn;
   }
 
-  /** Fewer lines than were asked for, from the first byte on, are all that there were. */
+  /**
+   * Whether the start of the log was reached: the node returned no lines, or fewer than requested
+   * and starting at byte 0.
+   */
   #isWhole(found: number, wanted: number): boolean {
     return found === 0 || (found < wanted && this.#window.start.endsWith('.0'));
   }
 
-  /** @param linesMax after which it waits until more is wanted. */
+  /**
+   * Streams the log into the window.
+   * @param linesMax Streaming stops after this many existing lines, until more are requested.
+   */
   #follow(query: string, linesMax: number): void {
     this.#stop();
     const { added } = this.#window;
@@ -132,7 +150,8 @@ export class LogReader {
             isCaughtUp = true;
             if (linesMax === Infinity) isWhole = this.#isWhole(this.#window.lines, LINES);
           }
-          // Whoever reads on from a place is far from the first lines, too.
+          // Drop the oldest lines only if the user is far from them: at the end of the log, or
+          // paging forward.
           if ((this.isAtEnd || !isCaughtUp) && this.#window.dropFirst()) isWhole = false;
           const isEnough = !isCaughtUp && this.#window.added - added >= linesMax;
           isLive = !isEnough && (this.isAtEnd || !this.#window.isFull);
@@ -147,7 +166,7 @@ export class LogReader {
     this.#stop = stop;
   }
 
-  /** In the whole log, wherever one reads. */
+  /** Searches the whole log on the node, including the parts that are not loaded. */
   async find(text: string, wanted: AbortSignal): Promise<LogHitsJson> {
     const response = await ask(`${this.#path}/hits?text=${encodeURIComponent(text)}`, {
       signal: wanted,

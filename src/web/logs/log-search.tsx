@@ -1,4 +1,6 @@
-/** Search in a whole log, on the node: the page holds only the part that is read. */
+/**
+ * The log search box. The search runs on the node, because the browser holds only part of the log.
+ */
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type { LogHitsJson } from '../../io/http/views/events.ts';
@@ -6,7 +8,7 @@ import type { LogReader } from './log-reader.ts';
 import { query, setQuery } from '../route.ts';
 import { amount, grouped } from '../ui/format.ts';
 
-/** From the last key to the question to the node. */
+/** Debounce delay between the last keystroke and the search request. */
 const TYPING_MS = 250;
 
 export function LogSearch({ reader }: { reader: LogReader }) {
@@ -79,7 +81,10 @@ export function LogSearch({ reader }: { reader: LogReader }) {
   );
 }
 
-/** Where the browser can: the lines with hits are found without that, too. */
+/**
+ * Highlights matches if the browser supports the CSS Custom Highlight API. Navigating between
+ * matching lines works without it.
+ */
 export function markFound(box: HTMLElement, wanted: string): void {
   if (!('highlights' in CSS)) return;
   CSS.highlights.delete('found');

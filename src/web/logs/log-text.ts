@@ -1,18 +1,22 @@
-/** What a module printed, as lines with colours. Pure: never markup, whatever was printed. */
+/**
+ * Converts module output to lines of coloured text. The output is never interpreted as HTML. This
+ * file has no side effects.
+ */
 import Anser, { type AnserJsonEntry } from 'anser';
 import { lastWritten } from '../../core/lib/seen-text.ts';
 
 export interface Span {
   readonly text: string;
-  /** Names of classes. */
+  /** CSS class names, separated by spaces. */
   readonly look: string;
 }
 
 export type Line = readonly Span[];
 
 /**
- * A line that was written over (progress bars do) is what stood there last. Colours end with the line: programs that die in the
- * middle of a colour leave the rest readable.
+ * Splits output into lines of spans. A line that was overwritten, as progress bars do, shows its
+ * final content. Colours reset at the end of each line, so the rest of the log stays readable if a
+ * program dies without resetting them.
  */
 export function linesOf(text: string): Line[] {
   const lines = text.split('\n');
@@ -30,7 +34,7 @@ function lineOf(line: string): Line {
 }
 
 function lookOf({ fg, bg, decorations }: AnserJsonEntry): string {
-  // Only colours that have a name have a class; all others are text as usual.
+  // Only named colours have a CSS class. Other colours are shown as normal text.
   return [fg, bg && `${bg}-behind`, ...decorations]
     .filter(
       (name): name is string => typeof name === 'string' && /^ansi-[a-z-]+$|^[a-z]+$/.test(name),
@@ -38,9 +42,9 @@ function lookOf({ fg, bg, decorations }: AnserJsonEntry): string {
     .join(' ');
 }
 
-/** Other control characters are shown, not obeyed. */
+/** Replaces the remaining control characters with their visible Unicode symbols. */
 function printable(text: string): string {
-  // oxlint-disable-next-line no-control-regex -- these are what it is about
+  // oxlint-disable-next-line no-control-regex -- the pattern must match control characters
   return text.replaceAll(/[\u0000-\u0008\u000b-\u001f\u007f]/g, (sign) =>
     String.fromCodePoint(0x2400 + (sign === '\u007f' ? 0x21 : sign.codePointAt(0)!)),
   );

@@ -1,4 +1,7 @@
-/** What a module printed: its end at once, on as it is printed, and all of it for whoever scrolls or searches. */
+/**
+ * The log viewer. It opens at the end of a module's log, follows new output, and loads more as the
+ * user scrolls or searches.
+ */
 import type { VNode } from 'preact';
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
 import { Spans } from './log-lines.tsx';
@@ -8,16 +11,22 @@ import { linesOf } from './log-text.ts';
 import { between, placeOf, type LogBlock } from './log-window.ts';
 import { isPlain, query, setQuery } from '../route.ts';
 
-/** So near to an end one is there, or wants more. */
+/**
+ * Within `NEAR_PX` of the bottom, the view follows new output. Within `MORE_PX` of either end, it
+ * loads more lines.
+ */
 const NEAR_PX = 40;
 const MORE_PX = 600;
-/** Of a longer line only the beginning is drawn. */
+/** Longer lines are truncated to this many characters. */
 const LINE_SHOWN = 10_000;
 
 export function LogView({ run, module, title }: { run: string; module: string; title: string }) {
   const reader = useRef(new LogReader(run, module)).current;
   const box = useRef<HTMLDivElement>(null);
-  /** The line on top, and where it was: it stays there, whatever comes before it. */
+  /**
+   * The top visible line and its offset, used to keep the scroll position when earlier lines are
+   * inserted.
+   */
   const anchor = useRef<{ readonly line: HTMLElement; readonly top: number } | undefined>(
     undefined,
   );
@@ -107,7 +116,7 @@ function Last({ text }: { text: string }) {
 
 const known = new WeakMap<LogBlock, VNode>();
 
-/** The same element for the same block: then nothing below it is looked at again. */
+/** Returns a cached element for an unchanged block, which lets Preact skip diffing its lines. */
 function drawn(block: LogBlock): VNode {
   let node = known.get(block);
   if (node === undefined) known.set(block, (node = draw(block)));
@@ -137,7 +146,7 @@ function draw({ fence, lines }: LogBlock): VNode {
   );
 }
 
-/** The line stays where it is, and the address names it. */
+/** Puts the clicked line into the URL without scrolling. */
 function choose(event: MouseEvent, place: string): void {
   if (!isPlain(event)) return;
   event.preventDefault();

@@ -1,18 +1,21 @@
 /**
- * A part of what a module printed, in lines with their places: it grows at both ends, and lets go of what is far from where
- * one reads, so that a log of any length takes the same room. Pure.
+ * A sliding window over a module's log. It grows at both ends and drops lines far from the reading
+ * position, so memory use is bounded for a log of any length. This file has no side effects.
  */
 import type { LogEventJson } from '../../io/http/views/events.ts';
 import { utf8Length } from '../../core/lib/json-text.ts';
 import { lastWritten } from '../../core/lib/seen-text.ts';
 
 export interface LogLine {
-  /** Of its first byte in what the execution printed. */
+  /** The byte offset of the line in the execution's output. */
   readonly offset: number;
   readonly text: string;
 }
 
-/** Lines of one execution that are drawn together: as long as it is the same one, nothing has changed. */
+/**
+ * Consecutive lines of one execution that are rendered together. Blocks are immutable, so the same
+ * object means the same content.
+ */
 export interface LogBlock {
   readonly fence: number;
   readonly lines: readonly LogLine[];
@@ -22,17 +25,20 @@ export interface Execution {
   readonly fence: number;
   readonly attempt: number;
   readonly node: string;
-  /** Why it failed, if that is known; '' otherwise. */
+  /** The error code of the execution, or '' if there is none or it is unknown. */
   readonly code: string;
-  /** The rest of what it printed cannot be had. */
+  /** Set if the rest of the execution's output is unavailable, to the reason why. */
   readonly lost?: 'node' | 'dropped' | 'silent';
 }
 
 const BLOCK_LINES = 200;
-/** What is kept: more than anybody reads at a time. */
+/** Limits on the size of the window. They are well above what a user reads at once. */
 const LINES_MAX = 4000;
 const CHARACTERS_MAX = 4_000_000;
-/** A line that is longer, and has no end yet, is a progress bar: what was written over is let go. */
+/**
+ * An unterminated line longer than this is assumed to be a progress bar, and its overwritten text
+ * is discarded.
+ */
 const OPEN_LENGTH_MAX = 64 * 1024;
 
 export class LogWindow {
@@ -41,21 +47,21 @@ export class LogWindow {
   #lines = 0;
   #added = 0;
   #characters = 0;
-  /** More of the last line may come. */
+  /** Whether the last line is still unterminated. */
   #isOpen = false;
-  /** Where the next byte is expected, as an id; '' while nothing has come. */
+  /** The position of the next expected byte, as an event ID, or '' before the first event. */
   #next = '';
 
   get blocks(): readonly LogBlock[] {
     return this.#blocks;
   }
 
-  /** Those of which something is known, in their order. */
+  /** The executions seen so far, oldest first. */
   get executions(): readonly Execution[] {
     return [...this.#executions.values()].toSorted((a, b) => a.fence - b.fence);
   }
 
-  /** Where the first line begins; '' when there is none. */
+  /** The position of the first line, or '' if the window is empty. */
   get start(): string {
     const [first] = this.#blocks;
     return first === undefined ? '' : placeOf(first.fence, first.lines[0]!.offset);
@@ -69,7 +75,7 @@ export class LogWindow {
     return this.#lines;
   }
 
-  /** Lines that have come at the end, whether they are here still or not. */
+  /** The total number of lines appended, including lines that were dropped later. */
   get added(): number {
     return this.#added;
   }
@@ -84,7 +90,10 @@ export class LogWindow {
     );
   }
 
-  /** What comes next. @param linesMax no more is taken of it. */
+  /**
+   * Appends an event to the window.
+   * @param linesMax The maximum number of lines to take from the event.
+   */
   take(event: LogEventJson, linesMax = Infinity): void {
     if (event.type === 'execution' || event.type === 'lost') {
       this.#isOpen = false;
@@ -116,7 +125,7 @@ export class LogWindow {
     this.#next = placeOf(fence, event.next);
   }
 
-  /** What stands before all that is here. @returns how many lines that were. */
+  /** Prepends earlier events to the window and returns the number of lines added. */
   takeBefore(events: readonly LogEventJson[]): number {
     const earlier = new LogWindow();
     for (const event of events) earlier.take(event);
@@ -129,12 +138,17 @@ export class LogWindow {
     return earlier.#lines;
   }
 
-  /** Lets go of what is too much at the beginning. @returns whether there was anything. */
+  /**
+   * Drops blocks from the start until the window fits its limits. Returns whether any were dropped.
+   */
   dropFirst(): boolean {
     return this.#drop(() => this.#blocks.shift()!);
   }
 
-  /** The same at the end: what comes next begins there again. */
+  /**
+   * Drops blocks from the end until the window fits its limits, and moves `next` back to the first
+   * dropped line.
+   */
   dropLast(): boolean {
     const dropped = this.#drop(() => {
       const block = this.#blocks.pop()!;
@@ -174,7 +188,7 @@ export class LogWindow {
   }
 }
 
-/** As the node names it. */
+/** Formats a log position in the form that the API uses. */
 export function placeOf(fence: number, offset: number): string {
   return `${fence}.${offset}`;
 }
@@ -186,7 +200,8 @@ interface Part extends LogLine {
 function partsOf(event: Extract<LogEventJson, { type: 'output' }>): Part[] {
   const { offset, next, text, base64 = '' } = event;
   const parts = text === undefined ? textsOf(bytesOf(base64)) : textsOf(text);
-  // A mark stands for what was cut out of the log: all of it is at the place of the cut.
+  // If the text length differs from the byte range, the text is a truncation marker. All its lines
+  // get the offset of the cut.
   const length = parts.reduce((sum, part) => sum + part.bytes, 0);
   let at = offset;
   return parts.map((part) => {
@@ -202,7 +217,7 @@ interface Piece {
   readonly isEnded: boolean;
 }
 
-/** Bytes that are no text are shown as far as they are. */
+/** Splits output into lines. Invalid UTF-8 is decoded with replacement characters. */
 function textsOf(printed: string | Uint8Array): Piece[] {
   const pieces: Piece[] = [];
   for (let at = 0; at < printed.length;) {
@@ -231,7 +246,10 @@ const ends = {
     `Node ${node} is not responding, so the rest of this log is unavailable`,
 } as const;
 
-/** What happened between two executions, before the first one, or after the last. */
+/**
+ * Returns the note shown between two executions, before the first one or after the last one, or ''
+ * if none is needed.
+ */
 export function between(before: Execution | undefined, after: Execution | undefined): string {
   const end =
     before?.lost !== undefined

@@ -1,4 +1,4 @@
-/** How another machine joins, until it is there. */
+/** Instructions for adding a node, with a confirmation once it has joined. */
 import { useSignal } from '@preact/signals';
 import { useAnswer } from '../api/use-query.ts';
 import { nodes } from '../api/cluster.ts';

@@ -1,4 +1,4 @@
-/** Who a machine is, and how it is. */
+/** The heading of a node: its name, role and state. */
 import type { NodeListJson } from '../../io/http/views/cluster.ts';
 import { duration } from '../ui/format.ts';
 

@@ -1,4 +1,7 @@
-/** The machines over the last ten minutes: what ran there, when they idled, who led. */
+/**
+ * A timeline for each node over the last ten minutes, showing its executions, idle time and periods
+ * as leader.
+ */
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import { useSignal } from '@preact/signals';
 import type { ActivityJson } from '../../io/http/views/cluster.ts';
@@ -12,7 +15,7 @@ import { amount, duration } from '../ui/format.ts';
 
 const LOOK_MS = 3000;
 const HEIGHT = 34;
-/** Where it is told who led. */
+/** Height in pixels of the strip that marks when the node was the leader. */
 const LED = 6;
 
 const states = {
@@ -58,7 +61,7 @@ interface Placed {
   readonly slot: number;
 }
 
-/** Each in a slot that was free. */
+/** Assigns each of a node's bars to the first slot that is free at its start time. */
 function placed(bars: ActivityJson['bars'], node: string): Placed[] {
   const free: number[] = [];
   return bars
@@ -142,7 +145,10 @@ function Lane({ node, activity }: { node: Machine; activity: ActivityJson }) {
   );
 }
 
-/** `anser in the last ten minutes: 12 modules, 2 of them failed; led for 4 min` */
+/**
+ * Returns the accessible label of a lane, such as `anser in the last ten minutes: 12 long-running
+ * modules, 2 of them failed, leader for 4 min`.
+ */
 function said(node: string, { bars, busy, led }: ActivityJson): string {
   const own = bars.filter((bar) => bar.node === node);
   const isBusy = busy.some((one) => one.node === node);

@@ -1,4 +1,7 @@
-/** How busy a machine is and was: what modules reserve, and lines of the last ten minutes. */
+/**
+ * The resource usage of a node: reserved slots, and sparklines of load, memory and disk over the
+ * last ten minutes.
+ */
 import type { ComponentChildren } from 'preact';
 import { useAnswer } from '../api/use-query.ts';
 import type { Machine } from './machine-head.tsx';
@@ -53,7 +56,7 @@ function Row({ what, children }: { what: string; children: ComponentChildren }) 
   );
 }
 
-/** The full height is all of it, or the highest load if there was more to do than that. */
+/** A sparkline. The full height is 100 %, or the highest sample if the load exceeded that. */
 function Line({ what, shares }: { what: string; shares: readonly (number | null)[] }) {
   const range = rangeOf(shares);
   const top = Math.max(1, ...shares.map((share) => share ?? 0));

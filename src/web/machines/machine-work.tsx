@@ -1,4 +1,7 @@
-/** What runs on a machine: a square for each module and each free slot, then the modules by name. */
+/**
+ * The modules running on a node: one square per module and per free slot, followed by a list of
+ * names.
+ */
 import { useAnswer } from '../api/use-query.ts';
 import { now } from '../api/cluster.ts';
 import type { Machine } from './machine-head.tsx';
@@ -8,7 +11,7 @@ import { ago, amount, grouped } from '../ui/format.ts';
 const MODULES_SHOWN = 8;
 const SQUARES_SHOWN = 96;
 
-/** @param chosen short id of the run whose modules stand out; '' = none does. */
+/** @param chosen The short ID of the run whose modules are highlighted, or '' for none. */
 export function MachineWork({
   node: { nodeId, capabilities, slotsUsed },
   everyMs,
@@ -21,7 +24,7 @@ export function MachineWork({
   const work = useAnswer('work', [nodeId], everyMs);
   if (work === undefined) return null;
   const isLit = ({ shortId }: { shortId: string }): boolean => shortId === chosen;
-  // The sort is stable: what has run for longest stays first.
+  // The sort is stable, so the longest-running modules stay first within each group.
   const modules = work.modules.toSorted((a, b) => Number(isLit(b)) - Number(isLit(a)));
   const lit = modules.filter(isLit).length;
   const free = Math.max(0, Math.floor(capabilities.slots - slotsUsed));

@@ -1,4 +1,4 @@
-/** The machines: what sits on each, what is wrong with it, and what its loss would mean. */
+/** The Nodes page: each node's running modules and conditions, and the impact if it fails. */
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type { NodeLossJson } from '../../io/http/views/cluster.ts';
@@ -13,7 +13,10 @@ import { query, setQuery } from '../route.ts';
 import { duration } from '../ui/format.ts';
 import { write } from '../api/writes.tsx';
 
-/** Each machine is asked about so often; many of them less often, so that it stays at ten requests a second. */
+/**
+ * Polling interval for each node. It grows with the cluster size, to stay at ten requests per
+ * second.
+ */
 const LOOK_MS = 2000;
 const LOOK_MS_EACH = 100;
 
@@ -59,7 +62,7 @@ export function Machines() {
   );
 }
 
-/** What may be lost now, and how to have more. */
+/** Shows how many nodes can fail, and how to improve fault tolerance. */
 function Safety() {
   const { advice = '', safer = '' } = status.value ?? {};
   return (
@@ -72,7 +75,10 @@ function Safety() {
   );
 }
 
-/** Machines out of reach that may go on with runs that are here, too: only a person knows whether they are gone. */
+/**
+ * Warns about unreachable nodes that may be executing the same runs as this side of the partition.
+ * Only an operator can confirm that they are off.
+ */
 function Apart() {
   const fault = useSignal('');
   const { apart } = status.value ?? {};
@@ -119,7 +125,7 @@ function Apart() {
   );
 }
 
-/** Where are the modules of this run? */
+/** A selector for the run whose modules are highlighted on the nodes. */
 function ChooseRun() {
   const chosen = query('run');
   const live = (runs.value ?? []).filter(({ finishedAt }) => finishedAt === null);
@@ -180,7 +186,10 @@ function Details({ node, everyMs }: { node: Machine; everyMs: number }) {
   );
 }
 
-/** Worked out when somebody asks: it is a look at every module. */
+/**
+ * Shows the impact of losing a node. It is loaded only when expanded, because the node has to scan
+ * every module to compute it.
+ */
 function Loss({ nodeId, name }: { nodeId: string; name: string }) {
   const loss = useSignal<NodeLossJson | string | undefined>(undefined);
   const look = async (isOpen: boolean): Promise<void> => {

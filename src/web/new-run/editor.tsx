@@ -1,4 +1,4 @@
-/** The text of a pipeline, with what is wrong at its line. */
+/** The pipeline editor, which marks the lines that have validation errors. */
 import { useRef } from 'preact/hooks';
 import type { PipelineProblemJson } from '../../io/http/views/pipelines.ts';
 import { Worded } from '../ui/components.tsx';

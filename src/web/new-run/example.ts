@@ -1,4 +1,7 @@
-/** A first run for whoever has none: a list, a step for each item, a step behind them. */
+/**
+ * The example pipeline for new users. It produces a list, runs a module for each item, and ends
+ * with a final module.
+ */
 export const example = `name: hello
 modules:
   words:

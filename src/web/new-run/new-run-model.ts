@@ -1,4 +1,6 @@
-/** A run that is being made: its text, what the node says of that, and the values of its parameters. */
+/**
+ * The state of the New run form: the pipeline text, its validation result and the parameter values.
+ */
 import { batch, computed, signal } from '@preact/signals';
 import type {
   PipelineCheckJson,
@@ -12,42 +14,48 @@ import { get, Refusal, tell } from '../api/api.ts';
 import { knownFiles, type KnownFiles, sendFiles, type SentFiles } from './sent-files.ts';
 import { Submitter, type Submission } from '../api/submit.ts';
 
-/** From the last key to the question to the node. */
+/** Debounce delay between the last keystroke and the validation request. */
 const TYPING_MS = 300;
 const RETRY_MS = 2000;
 
 type Value = string | boolean | SentFiles;
 
 export const text = signal('');
-/** As it was called where it came from; '' for text that was typed. */
+/** The name of the pipeline's file, or '' if the text was typed or pasted. */
 export const file = signal('');
-/** What the node said of the text, or of what it was a moment ago; undefined before it has said anything. */
+/**
+ * The latest validation result, which may lag behind the text. It is undefined before the first
+ * response.
+ */
 export const check = signal<PipelineCheckJson | undefined>(undefined);
 const isOutdated = signal(true);
-/** Why there is no text, no check, or no run. */
+/** The error from loading, validating or submitting the pipeline, or '' if there is none. */
 export const fault = signal('');
 export const isStarting = signal(false);
-/** By name; those that nobody touched are missing. */
+/** Parameter values by name. Parameters that the user has not edited are absent. */
 export const values = signal<Readonly<Record<string, Value>>>({});
-/** Of parameters, by name. */
+/** Errors that the node reported for parameters, by parameter name. */
 export const refused = signal<ReadonlyMap<string, PipelineProblemJson>>(new Map());
 
-/** The run that it begins with; '' for none. */
+/** The ID of the run that the form was prefilled from, or '' for none. */
 export const earlier = signal('');
 
 let submitter = new Submitter();
 let timer: ReturnType<typeof setTimeout> | undefined;
 let turn = 0;
 
-/** What was typed before stays; another visit is another run. */
+/**
+ * Called when the form opens. It keeps earlier input but resets the idempotency key, so that each
+ * visit can start a new run.
+ */
 export function openForm(): void {
   submitter = new Submitter();
   fault.value = '';
-  // Other machines may be there by now.
+  // Validate again, because the cluster's nodes may have changed since the last visit.
   askFor(0);
 }
 
-/** Text and values of an earlier run, to be changed and run again. */
+/** Prefills the form with the pipeline and parameters of an earlier run. */
 export async function beginWith(run: string): Promise<void> {
   try {
     const known = await get('pipeline', run);
@@ -70,7 +78,7 @@ export async function beginWith(run: string): Promise<void> {
   }
 }
 
-/** As the form has it. */
+/** Converts a run's parameter value to a form value. */
 function valueOf(value: RunPipelineJson['params'][string]): Value | undefined {
   if (value === null) return undefined;
   if (typeof value === 'object') return knownFiles(value as unknown as KnownFiles);
@@ -92,7 +100,10 @@ export function setText(given: string, name = file.value): void {
   askFor(TYPING_MS);
 }
 
-/** What the page cannot send is said with what to type instead. */
+/**
+ * Loads a pipeline file into the editor. If the web UI cannot run the file, the error shows the
+ * command to use instead.
+ */
 export async function openFile(given: File): Promise<void> {
   const command = `skein run ${shellFile(given.name)}`;
   earlier.value = '';
@@ -102,7 +113,8 @@ export async function openFile(given: File): Promise<void> {
   }
   try {
     const decoded = decodeText(new Uint8Array(await given.arrayBuffer()));
-    // As the field has them: otherwise it would be filled anew with each key.
+    // Normalise line endings as the textarea does. Otherwise its content would be replaced on every
+    // keystroke.
     if ('text' in decoded) setText(decoded.text.replaceAll(/\r\n?/g, '\n'), given.name);
     else fault.value = `${given.name} ${decoded.fault}`;
   } catch {
@@ -121,18 +133,20 @@ async function askNow(mine: number): Promise<void> {
   try {
     const params = givenParams();
     const whole = await ask(params);
-    // A value that is wrong, or half typed, does not take the form away.
+    // If validation fails with parameters, validate without them, so that an invalid or half-typed
+    // value does not hide the form.
     const answer = whole.valid || Object.keys(params).length === 0 ? whole : await ask({});
     if (mine !== turn) return;
     batch(() => {
       check.value = answer;
       isOutdated.value = false;
     });
-    // Only now it is known which parameters there are: an earlier run may have values for them.
+    // The response lists the declared parameters, and some may have prefilled values that were not
+    // sent. If so, validate again.
     if (JSON.stringify(givenParams()) !== JSON.stringify(params)) askFor(TYPING_MS);
   } catch (error) {
     if (mine !== turn) return;
-    // The line on top says when the node does not answer.
+    // Retry temporary failures silently, because the header already reports an unresponsive node.
     if (error instanceof Refusal && error.status !== 429 && error.status < 500)
       fault.value = error.message;
     else askFor(RETRY_MS);
@@ -143,7 +157,7 @@ async function ask(params: Readonly<Record<string, unknown>>): Promise<PipelineC
   return (await tell('pipelines:check', submission(params))) as PipelineCheckJson;
 }
 
-/** Those that the form has values for. */
+/** Returns the declared parameters that have a value in the form. */
 function givenParams(): Readonly<Record<string, unknown>> {
   const params = (check.value?.params ?? []).map(
     (param) => [param.name, given(param, values.value)] as const,
@@ -162,13 +176,13 @@ function submission(params: Readonly<Record<string, unknown>>): Submission {
 
 export function setValue(name: string, value: Value): void {
   values.value = { ...values.value, [name]: value };
-  // Values decide which steps there are, and which are skipped.
+  // Parameter values decide which modules exist and which are skipped, so refresh the preview.
   if (!isOnItsWay(value)) askFor(TYPING_MS);
   if (refused.value.has(name))
     refused.value = new Map([...refused.value].filter(([other]) => other !== name));
 }
 
-/** What keeps the run from being started; '' when nothing does. */
+/** The reason why the run cannot be started yet, or '' if it can. */
 export const missing = computed(() => {
   const known = check.value;
   if (known === undefined || !known.valid) return 'Enter a valid pipeline first';
@@ -187,18 +201,20 @@ function isOnItsWay(value: Value | undefined): boolean {
   return typeof value === 'object' && value.value === undefined && value.fault === '';
 }
 
-/** As the node takes it; undefined leaves the parameter to its default. */
+/**
+ * Returns a parameter's value in the form that the API expects, or undefined to use the default.
+ */
 function given(
   { name, type, default: usual }: PipelineParamJson,
   from: Readonly<Record<string, Value>>,
 ): unknown {
   const value = from[name];
-  // The same name may have been of another type a moment ago.
+  // Check the value's type, because an edit to the pipeline may have changed the parameter's type.
   if (type === 'file' || type === 'files')
     return typeof value === 'object' ? value.value : undefined;
   if (typeof value === 'object' || (type === 'boolean') !== (typeof value === 'boolean'))
     return undefined;
-  // Nothing where there was a text is an empty text.
+  // An empty field means an empty string only for a string parameter that has a default.
   return value === '' && (type !== 'string' || usual === null) ? undefined : value;
 }
 
@@ -223,7 +239,7 @@ export async function start(): Promise<void> {
   isStarting.value = false;
 }
 
-/** In place of those that were chosen before. */
+/** Starts uploading files for a parameter, cancelling any earlier upload for it. */
 export function chooseFiles({ name, type }: PipelineParamJson, files: readonly File[]): void {
   const before = values.value[name];
   if (typeof before === 'object') before.giveUp();

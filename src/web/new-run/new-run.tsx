@@ -1,4 +1,4 @@
-/** A new run: its pipeline, its parameters, and what would become of it. */
+/** The New run page: the pipeline editor, the parameter form and a preview of the run. */
 import { useEffect } from 'preact/hooks';
 import type { PipelineCheckJson } from '../../io/http/views/pipelines.ts';
 import { Ahead } from './preview.tsx';
@@ -55,7 +55,8 @@ export function NewRun() {
               onChange={({ currentTarget }) => {
                 const [chosen] = currentTarget.files ?? [];
                 if (chosen !== undefined) void openFile(chosen);
-                // The same file may be opened again after it was changed.
+                // Reset the input so that choosing the same file again, after editing it, fires
+                // another change event.
                 currentTarget.value = '';
               }}
             />
@@ -89,7 +90,7 @@ export function NewRun() {
   );
 }
 
-/** Fields for files take what is dropped on them by themselves. */
+/** Whether the drag targets a file input, which handles dropped files itself. */
 function isForField({ target }: DragEvent): boolean {
   return target instanceof HTMLInputElement && target.type === 'file';
 }

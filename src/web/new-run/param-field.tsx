@@ -1,4 +1,4 @@
-/** A parameter of a pipeline as a field of a form. */
+/** The form field for a pipeline parameter. */
 import type { PipelineParamJson } from '../../io/http/views/pipelines.ts';
 import { chooseFiles, refused, setValue, values } from './new-run-model.ts';
 import { Worded } from '../ui/components.tsx';

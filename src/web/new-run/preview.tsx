@@ -1,9 +1,9 @@
-/** What would become of a run that is not started yet. */
+/** A preview of a run before it is started. */
 import type { PipelineCheckJson } from '../../io/http/views/pipelines.ts';
 import { runs } from '../api/cluster.ts';
 import { amount, bytes, duration, grouped, termsText } from '../ui/format.ts';
 
-/** What would keep it waiting is said before it waits. */
+/** Shows the planned modules, and warns about anything that would make the run wait. */
 export function Ahead({ known }: { known: PipelineCheckJson }) {
   const { modules, steps, unplaced, assumedTools } = known;
   const byWave = Map.groupBy(steps, ({ wave }) => wave);
@@ -54,7 +54,7 @@ function Step({ step }: { step: PipelineCheckJson['steps'][number] }) {
   );
 }
 
-/** What it would do to a run of its group, or that to it. */
+/** Shows whether the new run would cancel or wait for another run in its concurrency group. */
 function Group({ known: { concurrency } }: { known: PipelineCheckJson }) {
   if (concurrency === undefined) return null;
   const { group, cancelInProgress } = concurrency;

@@ -1,11 +1,11 @@
-/** Files for a parameter, on their way to the node or there. */
+/** Uploads the files of a parameter and tracks the progress. */
 import { tell } from '../api/api.ts';
 import { upload } from '../api/upload.ts';
 
-/** Files that are sent at the same time. */
+/** Maximum number of concurrent uploads. */
 const AT_ONCE = 3;
 
-/** As a run names them. */
+/** A reference to stored files, as it appears in a run's parameters. */
 export interface KnownFiles {
   readonly cid: string;
   readonly name: string;
@@ -13,7 +13,10 @@ export interface KnownFiles {
   readonly count: number;
 }
 
-/** Those that a run had: they are there already. */
+/**
+ * Returns a completed upload state for the files of an earlier run, which the cluster already
+ * stores.
+ */
 export function knownFiles(ref: KnownFiles): SentFiles {
   const { name, size, count } = ref;
   return {
@@ -30,14 +33,17 @@ export interface SentFiles {
   readonly names: readonly string[];
   readonly bytes: number;
   readonly sent: number;
-  /** What the parameter gets; undefined until all is there. */
+  /** The parameter's value. It is undefined until all files are uploaded. */
   readonly value?: { readonly cid: string; readonly name?: string };
-  /** Why they did not get there; '' otherwise. */
+  /** The error message if the upload failed, or '' otherwise. */
   readonly fault: string;
   readonly giveUp: () => void;
 }
 
-/** @param told how far they are, until they are given up. */
+/**
+ * Uploads files for a parameter.
+ * @param told Called with each new state until the upload is cancelled.
+ */
 export function sendFiles(
   type: string,
   files: readonly File[],
@@ -101,7 +107,10 @@ async function listOf(
   return { cid };
 }
 
-/** Within the folder that was chosen, as `skein run -p photos=FOLDER` has it. */
+/**
+ * Returns the file's path relative to the chosen directory, matching `skein run -p
+ * photos=DIRECTORY`.
+ */
 function pathOf({ name, webkitRelativePath: path }: File): string {
   return path === '' ? name : path.slice(path.indexOf('/') + 1);
 }

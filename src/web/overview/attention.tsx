@@ -1,4 +1,7 @@
-/** What somebody has to do something about, each with what helps. */
+/**
+ * The "Needs attention" section of the overview. It lists problems, each with an action that
+ * addresses it.
+ */
 import { signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import type { RunSummaryJson } from '../../io/http/views/runs.ts';
@@ -13,7 +16,9 @@ import { write } from '../api/writes.tsx';
 const WAITS_EVERY_MS = 5000;
 const FAILED_SHOWN_MS = 3_600_000;
 const FAILED_SHOWN = 5;
-/** Of the disk; below it work may fail soon. */
+/**
+ * A warning is shown when less than this fraction of a disk is free, because modules may soon fail.
+ */
 const DISK_FREE_MIN = 0.05;
 
 const refused = signal('');

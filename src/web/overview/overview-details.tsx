@@ -1,3 +1,3 @@
-/** What the first view shows a moment later, so that it is there at once. */
+/** The parts of the overview that are loaded lazily, to keep the first paint fast. */
 export { MachineLanes } from '../machines/machine-lanes.tsx';
 export { Needs } from './attention.tsx';

@@ -1,4 +1,4 @@
-/** The first view: what needs somebody, what runs, which machines there are. */
+/** The Overview page: problems that need attention, runs and nodes. */
 import type { RunSummaryJson } from '../../io/http/views/runs.ts';
 import { now, runs } from '../api/cluster.ts';
 import { late } from '../ui/lazy.tsx';
@@ -6,9 +6,11 @@ import { Badge, Bar, countsOf, Left, Link, Reason, stateOfRun } from '../ui/comp
 import { Welcome } from './welcome.tsx';
 import { amount, lengthOf } from '../ui/format.ts';
 
-/** More would push the machines out of sight. */
+/** Number of finished runs shown. More would push the nodes off the screen. */
 const ENDED_SHOWN = 5;
-/** Of so many runs it is asked when they will end: each is a question to the leader. */
+/**
+ * Maximum number of runs with an estimated time left. Each estimate costs a request to the leader.
+ */
 const TIMED_MAX = 3;
 
 const Parts = late(() => import('./overview-details.tsx'));

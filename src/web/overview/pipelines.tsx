@@ -1,4 +1,4 @@
-/** How each pipeline fared lately: a bar for each of its last runs. */
+/** The recent history of each pipeline, as one bar per run. */
 import { effect, useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type { RunGroupJson, RunListJson } from '../../io/http/views/run-lists.ts';
@@ -8,10 +8,13 @@ import { follow, query, setQuery } from '../route.ts';
 import { stateOfRun } from '../ui/components.tsx';
 import { ago, amount, duration, stateSigns } from '../ui/format.ts';
 
-/** Two rows of three, or what is seen on a phone beside the list. */
+/**
+ * Number of pipelines shown initially: two rows of three, or three on a phone so that the run list
+ * stays visible.
+ */
 const FEW = innerWidth < 600 ? 3 : 6;
 const MANY = 200;
-/** The lowest bar is still seen, in parts of the highest. */
+/** Minimum bar height as a fraction of the tallest bar, so that short runs stay visible. */
 const LOWEST = 0.12;
 const AGAIN_MS = 1000;
 
@@ -26,7 +29,7 @@ export function Pipelines({ chosen }: { chosen: string }) {
       const limit = isWhole ? MANY : FEW;
       found.value = await ask(`runs?group=name&limit=${limit}`).then(
         (response) => response.json() as Promise<RunListJson>,
-        // The line on top says when the node does not answer.
+        // Keep the old data on failure. The header already reports an unresponsive node.
         () => found.peek(),
       );
     };
@@ -91,7 +94,9 @@ function Pipeline({ group, isChosen }: { group: RunGroupJson; isChosen: boolean 
   );
 }
 
-/** Oldest first. One of them is reached by Tab, the others by arrow keys. */
+/**
+ * One bar per run, oldest first. Tab focuses the newest bar, and the arrow keys reach the others.
+ */
 function Bars({ name, runs: past }: { name: string; runs: readonly Past[] }) {
   const longest = Math.max(1, ...past.map(tookMs));
   const onKeyDown = (event: KeyboardEvent): void => {
@@ -129,7 +134,9 @@ function Bars({ name, runs: past }: { name: string; runs: readonly Past[] }) {
   );
 }
 
-/** From its submission on, since that is what somebody waits for. */
+/**
+ * Returns a run's duration measured from its submission, because that is how long the user waits.
+ */
 function tookMs({ submittedAt, finishedAt }: Past): number {
   const end = finishedAt === null ? now.value : Date.parse(finishedAt);
   return Math.max(0, end - Date.parse(submittedAt ?? ''));

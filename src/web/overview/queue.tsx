@@ -1,4 +1,6 @@
-/** The queue of the whole cluster: who waits for what, and who holds what others wait for. */
+/**
+ * The Queue page: the waiting modules of the whole cluster, and the holders of mutexes and limits.
+ */
 import { useSignal } from '@preact/signals';
 import type { TargetedSubmitEvent } from 'preact';
 import type { QueueExplanationJson, QueueJson } from '../../io/http/views/queue.ts';
@@ -12,7 +14,8 @@ const LOOK_MS = 2000;
 const RUNS_SHOWN = 5;
 
 export function Queue() {
-  // Asked for again at once when it has been paused or goes on.
+  // Toggling this value changes the polling interval by 1 ms, which forces an immediate refetch
+  // after a pause or resume.
   const turn = useSignal(0);
   const queue = useAnswer('queue', [], LOOK_MS + turn.value);
   const waits = useAnswer('waits', [], LOOK_MS + turn.value);
@@ -119,7 +122,7 @@ function Waits({ waits, ready }: { waits: QueueExplanationJson; ready: number })
       ) : null}
       <ul class="waits">
         {groups.map(({ summary, count, runs: named, runsCount }, index) => (
-          // Reasons tell for how long, and so change all the time.
+          // The summary cannot be the key, because it contains a duration that keeps changing.
           <li key={index}>
             <strong>{amount(count, 'module')}:</strong> <Worded text={summary} />
             <ul class="of">

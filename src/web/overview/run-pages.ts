@@ -1,4 +1,4 @@
-/** The runs that are looked for: as many pages as were scrolled to, kept up to date. */
+/** Loads a filtered run list page by page as the user scrolls, and keeps it up to date. */
 import { effect, signal, type ReadonlySignal } from '@preact/signals';
 import type { RunListJson } from '../../io/http/views/run-lists.ts';
 import type { RunSummaryJson } from '../../io/http/views/runs.ts';
@@ -6,20 +6,23 @@ import { ask, nodeNow } from '../api/api.ts';
 import { runs as newest } from '../api/cluster.ts';
 
 const PAGE_SIZE = 100;
-/** Of a longer list only so many are asked for again when something happens. */
+/** A refresh reloads at most this many rows from the top of the list. */
 const AGAIN_MAX = 1000;
-/** However much happens, the list is asked for no more often than this, and after so many times as long as the answer took. */
+/**
+ * The delay between refreshes is at least `AGAIN_MS`, and at least `AGAIN_SHARE` times the duration
+ * of the last request.
+ */
 const AGAIN_MS = 500;
 const AGAIN_SHARE = 3;
 
-/** As it stands in the address: '' = all. */
+/** The run filters from the URL. An empty string matches all runs. */
 export interface RunFilter {
-  /** A part of the name, or the beginning of an id. */
+  /** A substring of the run's name, or a prefix of its ID. */
   readonly find: string;
-  /** The pipeline. */
+  /** The exact name of the pipeline. */
   readonly name: string;
   readonly phase: string;
-  /** A word of `periods`. */
+  /** A key of `periods`. */
   readonly since: string;
 }
 
@@ -37,9 +40,9 @@ export interface FoundRuns {
 }
 
 export interface RunPages {
-  /** Undefined until the first answer. */
+  /** The runs loaded so far, or undefined until the first response. */
   readonly found: ReadonlySignal<FoundRuns | undefined>;
-  /** Asks for another page. */
+  /** Loads the next page. */
   more(): void;
   end(): void;
 }
@@ -71,7 +74,8 @@ export function watchRuns(filter: RunFilter): RunPages {
           rows: after === '' ? withRest(runs, rows) : [...rows, ...runs],
         };
       } catch {
-        // The last row may have been removed. Where the node does not answer, the line on top says so.
+        // Reload from the top, because the run used as the cursor may have been deleted. The header
+        // reports an unresponsive node.
         isOutdated = true;
       }
       if (!isOutdated && isMoreWanted) continue;
@@ -109,7 +113,7 @@ function queryOf({ find, name, phase, since }: RunFilter, limit: number, cursor 
   return query.toString();
 }
 
-/** What was asked for again, and behind it what was scrolled to before. */
+/** Returns the refreshed rows, followed by the previously loaded rows that come after them. */
 export function withRest<Row extends { readonly runId: string }>(
   again: readonly Row[],
   before: readonly Row[],

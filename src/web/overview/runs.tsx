@@ -1,4 +1,4 @@
-/** All runs: how each pipeline fared lately, and a list that can be searched. */
+/** The Runs page: the recent history of each pipeline and a searchable list of all runs. */
 import { useEffect, useMemo } from 'preact/hooks';
 import type { RunSummaryJson } from '../../io/http/views/runs.ts';
 import { now } from '../api/cluster.ts';
@@ -11,7 +11,7 @@ import { ago, amount, duration, grouped } from '../ui/format.ts';
 
 const phases = ['running', 'queued', 'paused', 'failed', 'succeeded', 'cancelled'] as const;
 const columns = ['run', 'state', 'modules', 'duration', 'submitted'];
-/** More is asked for before the end is in view. */
+/** The next page is loaded when the view is within this many rows of the end. */
 const AHEAD = 30;
 
 export function Runs() {

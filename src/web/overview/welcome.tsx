@@ -1,4 +1,6 @@
-/** For whoever has just started a node: what it has, and three ways on. */
+/**
+ * The empty state of the overview. It shows this node's capabilities and three ways to get started.
+ */
 import { signal } from '@preact/signals';
 import { nodes } from '../api/cluster.ts';
 import { example } from '../new-run/example.ts';
@@ -7,7 +9,7 @@ import { Submitter } from '../api/submit.ts';
 import { amount } from '../ui/format.ts';
 
 const fault = signal('');
-/** One example, however often it is clicked. */
+/** A shared submitter ensures that repeated clicks start only one example run. */
 const submitter = new Submitter();
 
 async function runExample(): Promise<void> {
@@ -22,7 +24,7 @@ async function runExample(): Promise<void> {
 export function Welcome() {
   const { slots = 0, tools = {} } = nodes.value.find((node) => node.self)?.capabilities ?? {};
   const found = Object.entries(tools)
-    // Those with a colon are Skein's own.
+    // Tool names that contain a colon are internal to Skein.
     .filter(([name]) => !name.includes(':'))
     .map(([name, version]) => `${name} ${version}`.trim());
   return (

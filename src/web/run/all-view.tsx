@@ -1,11 +1,11 @@
-/** Every module of a run at once, a square each. */
+/** The Grid tab of a run, which shows one square per module. */
 import { useMemo } from 'preact/hooks';
 import { paints, type Canvas } from '../ui/canvas.ts';
 import { Picture } from './picture.tsx';
 import { stateOf, states, type RunModel } from './run-model.ts';
 import { Squares } from './squares.ts';
 
-/** What the filters leave out. */
+/** Opacity of modules that do not match the filters. */
 const FADED = 0.15;
 
 export function AllView({
@@ -35,7 +35,8 @@ export function AllView({
       (module) => 2 * states.indexOf(stateOf(model.phases[module]!)) + isFitting[module]!,
     );
     for (const state of states.toReversed()) {
-      // Small squares touch each other, and failures reach over their neighbours, so that nobody has to look for them.
+      // In a dense grid, failed squares are drawn one pixel larger on each side so that they stand
+      // out.
       const beyond = state === 'failed' && squares.isTight ? 1 : 0;
       const more = squares.isTight ? 2 * beyond : -1;
       const [name, strength] = paints[state];

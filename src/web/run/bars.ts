@@ -1,4 +1,4 @@
-/** Lanes of a run as a picture: which execution lies where, and which one is under the pointer. */
+/** The geometry of a run's timeline: the position of each execution's bar, and hit testing. */
 import type { Times } from './executions.ts';
 import type { Lane } from './lanes.ts';
 import type { Arrow, Box } from './squares.ts';
@@ -8,9 +8,9 @@ const AXIS_PX = 22;
 const LANE_PX_MIN = 3;
 const LANE_PX_MAX = 20;
 const LANES_HEIGHT_WANTED = 420;
-/** Between machines. */
+/** Vertical gap between the lanes of different nodes or steps. */
 const GAP_PX = 6;
-/** As near as a finger or a hand comes. */
+/** The pointer selects a bar when it is within this distance of it. */
 const REACH_PX = 4;
 
 export class Bars {
@@ -20,7 +20,7 @@ export class Bars {
   readonly times: Times;
   readonly axis: TimeAxis;
   readonly #tops: readonly number[];
-  /** By execution; -1 = in none. */
+  /** The lane of each execution, or -1 if it is in no lane. */
   readonly #laneOf: Int32Array;
   readonly #indexOf: Int32Array;
 
@@ -53,7 +53,10 @@ export class Bars {
     return this.#tops[lane]!;
   }
 
-  /** From its start to its end, as far as it is in view. */
+  /**
+   * Returns the box of an execution's bar, clipped to the visible range, or undefined if it is not
+   * visible.
+   */
   boxOf(execution: number): Box | undefined {
     const lane = this.#laneOf[execution] ?? -1;
     const { left, width } = this.axis;
@@ -80,7 +83,9 @@ export class Bars {
       : undefined;
   }
 
-  /** In a lane, what ran there, or else that whose bar is the nearest. */
+  /**
+   * Returns the execution in a lane at position `x`, or the nearest one if none ran at that time.
+   */
   #nearest(lane: number, x: number): number | undefined {
     const { executions } = this.lanes[lane]!;
     const { from, to } = this.times;
@@ -96,7 +101,10 @@ export class Bars {
     return at - to[before]! <= from[after]! - at ? before : after;
   }
 
-  /** Along a lane, or to the next one in which anything ran, at about the same time. */
+  /**
+   * Returns the execution that an arrow key selects. Left and right move along the lane. Up and
+   * down move to the next non-empty lane at about the same time.
+   */
   next(execution: number | undefined, arrow: Arrow): number | undefined {
     const lane = this.#laneOf[execution ?? -1] ?? -1;
     if (execution === undefined || lane === -1) return this.times.order[0];

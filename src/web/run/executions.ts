@@ -1,26 +1,27 @@
-/** When each execution of a run waited, fetched files and ran. */
+/** Computes when each execution of a run was queued, fetched its files and ran. */
 import { stateOf, type RunModel, type State } from './run-model.ts';
 
 /**
- * Each execution has a number. That of a module's last one, or of the one that counts, is its position; earlier ones follow
- * behind all modules.
+ * Timestamps indexed by execution number, in ms since the epoch. A module's latest or accepted
+ * execution has the module's position as its number. Earlier executions are numbered after all the
+ * modules.
  */
 export interface Times {
-  /** Ms since 1970; 0 = it was not executed. */
+  /** When the module became ready, or 0 if it was not executed. */
   readonly ready: Float64Array;
-  /** When it was given to its node, */
+  /** When the execution was assigned to its node. */
   readonly from: Float64Array;
-  /** had its files, */
+  /** When the execution had fetched its files. */
   readonly fetched: Float64Array;
-  /** and ended, or now. */
+  /** When the execution ended, or the current time if it is still running. */
   readonly to: Float64Array;
-  /** Executions by their start. */
+  /** Execution numbers sorted by start time. */
   readonly order: Int32Array;
   readonly begin: number;
   readonly end: number;
 }
 
-/** @param now end of what is still running. */
+/** @param now The end time to use for executions that are still running. */
 export function timesOf(model: RunModel, now: number): Times {
   const { submittedAt, startedAt, durations, phases, readyAt, filesMs, beganMs, past } = model;
   const size = phases.length + past.module.length;
@@ -35,11 +36,13 @@ export function timesOf(model: RunModel, now: number): Times {
   let count = 0;
   const starts = new Float64Array(size);
   const add = (execution: number): void => {
-    // Sorted as numbers, which takes a tenth of what a comparison takes: the start, then the execution.
+    // Pack the start time and execution number into one number. A numeric sort takes a tenth of the
+    // time of a sort with a comparator.
     starts[count++] = Math.max(0, Math.round(from[execution]! - submittedAt)) * size + execution;
     end = Math.max(end, to[execution]!);
   };
-  // An execution that was lost or handed back may have been the last one.
+  // A module's latest execution may already be in `past`, if it was lost or requeued. Avoid drawing
+  // it twice.
   const isOver = new Set(
     past.module.filter(
       (module, index) => startedAt[module] === submittedAt + past.startedAfterMs[index]!,
@@ -52,7 +55,7 @@ export function timesOf(model: RunModel, now: number): Times {
     const isRunning = stateOf(phases[module]!) === 'running';
     const over = start + beganMs[module]! + durations[module]!;
     from[module] = start;
-    // 0: it is not known.
+    // A ready time of 0 means unknown, so fall back to the start time.
     ready[module] = Math.min(start, readyAt[module]! || start);
     to[module] = isRunning ? Math.max(now, start) : over;
     fetched[module] = Math.min(to[module]!, start + filesMs[module]!);
@@ -63,7 +66,7 @@ export function timesOf(model: RunModel, now: number): Times {
     const start = submittedAt + past.startedAfterMs[index]!;
     from[execution] = start;
     ready[execution] = Math.min(start, submittedAt + Math.max(0, past.readyAfterMs[index]!));
-    // A second one beside the first may still be under way.
+    // A negative end time means that the execution, such as a hedge, is still running.
     const ended = past.endedAfterMs[index]!;
     to[execution] = ended < 0 ? Math.max(now, start) : submittedAt + ended;
     fetched[execution] = Math.min(to[execution], start + past.filesMs[index]!);
@@ -73,7 +76,10 @@ export function timesOf(model: RunModel, now: number): Times {
   return { ...times, order, begin: submittedAt, end };
 }
 
-/** What waits to be tried again has no end, and what came from the cache took no time. */
+/**
+ * Whether the module has an execution to draw. A module waiting for a retry has no end time, and a
+ * cached one took no time.
+ */
 function wasExecuted({ phases, durations }: RunModel, module: number): boolean {
   const phase = phases[module]!;
   const state = stateOf(phase);

@@ -1,4 +1,4 @@
-/** Files that a module took or left: to be saved, and pictures to be seen. */
+/** Lists a module's artifacts as download links, with thumbnails for images. */
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type { ModuleJson } from '../../io/http/views/runs.ts';
@@ -7,15 +7,16 @@ import { amount, bytes } from '../ui/format.ts';
 
 type FilesJson = ModuleJson['files'][string];
 
-/** A larger picture is not fetched without being asked for. */
+/** Larger images get no thumbnail, so they are downloaded only on request. */
 const PICTURE_BYTES_MAX = 4_000_000;
 const PICTURES_SHOWN = 12;
-/** Files of a folder that are named one by one. */
+/** The files of a directory are listed individually only if there are at most this many. */
 const LISTED_MAX = 500;
 
 /**
- * By the first bytes, since names may say anything. None of them can hold a program, and the browser is told which one it is:
- * files are never shown in any other way.
+ * Image types, detected by their magic bytes because file names cannot be trusted. None of these
+ * formats can contain scripts, and the browser is given the detected type. Artifacts are never
+ * displayed in any other way.
  */
 const signatures: readonly (readonly [type: string, pattern: RegExp])[] = [
   ['image/png', /^\u0089PNG\r\n/],
@@ -62,7 +63,7 @@ function Saved({ cid, name }: { cid: string; name: string }) {
   );
 }
 
-/** Of a folder, as one, and each of its first files. */
+/** Shows a directory as a zip download, plus a link to each file if there are not too many. */
 function Folder({
   output,
   file: { cid, size, count, details },
@@ -80,7 +81,7 @@ function Folder({
           name: file.path,
           size: file.size,
         }))),
-      // As one it can still be had.
+      // If the listing fails, the zip download still works.
       () => undefined,
     );
   }, [cid, count]);
@@ -137,7 +138,7 @@ function Picture({ cid, name }: { cid: string; name: string }) {
         if (!isWanted) URL.revokeObjectURL(found);
         else address.value = found;
       },
-      // It can still be saved.
+      // If the thumbnail fails to load, the download link still works.
       () => undefined,
     );
     return () => {
@@ -153,7 +154,7 @@ function Picture({ cid, name }: { cid: string; name: string }) {
   );
 }
 
-/** @returns '' for what is no picture. */
+/** Downloads a file and returns an object URL for it, or '' if it is not a supported image. */
 async function pictureOf(cid: string): Promise<string> {
   const response = await ask(`blobs/${cid}/content`);
   const content = await response.arrayBuffer();

@@ -1,18 +1,19 @@
-/** Rows of the picture of a run over time: slots of machines, or steps. */
+/** Assigns a run's executions to timeline lanes, grouped by node or by step. */
 import { moduleOf, nodeOf, type Times } from './executions.ts';
 import type { RunModel } from './run-model.ts';
 import { stepsOf } from './steps.ts';
 
 export interface Lane {
-  /** Machine or step. Lanes with the same name lie together. */
+  /** The name of the node or step. Lanes with the same name are adjacent. */
   readonly name: string;
-  /** One after the other. */
+  /** The lane's executions in time order. They do not overlap. */
   readonly executions: number[];
 }
 
 /**
- * What ran at once lies in lanes of its own: as many for a machine as it had at work at once.
- * @param slots of machines, which are lanes too when nothing of the run was there: idle time is to be seen.
+ * Returns lanes grouped by node. Each node gets as many lanes as it had concurrent executions.
+ * @param slots The slot count of each node. Unused slots get empty lanes, so that idle capacity is
+ * visible.
  */
 export function lanesOf(model: RunModel, times: Times, slots: ReadonlyMap<string, number>): Lane[] {
   const groups = new Groups();
@@ -27,10 +28,13 @@ export function lanesOf(model: RunModel, times: Times, slots: ReadonlyMap<string
     });
 }
 
-/** Of a step with so few modules each one's wait is seen, and takes a lane. */
+/**
+ * In a step with at most this many modules, queue time also occupies the lane, so each module's
+ * wait is visible.
+ */
 const WAITS_SHOWN_MAX = 12;
 
-/** In the order in which steps need each other. */
+/** Returns lanes grouped by step, in dependency order. */
 export function stepLanesOf(model: RunModel, times: Times): Lane[] {
   const { list, stepOf } = stepsOf(model);
   const groups = new Groups();
@@ -64,11 +68,17 @@ class Groups {
   }
 }
 
-/** Lanes by when they are free: a heap, since a machine may have a thousand. */
+/**
+ * A min-heap of lanes ordered by when they become free. A heap is needed because a node may have a
+ * thousand lanes.
+ */
 class FreeLanes {
   readonly #heap: { readonly lane: number; readonly at: number }[] = [];
 
-  /** The lane that has been free the longest at this time. */
+  /**
+   * Removes and returns the lane that has been free the longest at time `at`, or undefined if all
+   * are busy.
+   */
   take(at: number): number | undefined {
     const [first] = this.#heap;
     if (first === undefined || first.at > at) return undefined;

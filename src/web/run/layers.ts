@@ -1,34 +1,35 @@
 /**
- * Places cards in layers, each behind those that it needs (Sugiyama's way). A line that crosses layers gets a place in each of
- * them, so that it passes between cards and not behind them.
+ * Sugiyama-style layered graph layout, which places each card after its dependencies. An edge that
+ * spans several layers reserves space in each of them, so that it passes between the cards instead
+ * of behind them.
  */
 
 export interface Layout {
   readonly cards: readonly Placed[];
   readonly lines: readonly Line[];
   readonly layers: number;
-  /** Places of the widest layer. */
+  /** The width of the widest layer, in card widths. */
   readonly width: number;
 }
 
 interface Placed {
   readonly layer: number;
-  /** Middle of the card, in cards from the side. */
+  /** The position of the card's centre within its layer, in card widths. */
   readonly at: number;
 }
 
 export interface Line {
   readonly from: number;
   readonly to: number;
-  /** Where it passes, from the layer of `from` to that of `to`. */
+  /** The edge's position in each layer, from the layer of `from` to the layer of `to`. */
   readonly through: readonly number[];
 }
 
 const SWEEPS = 12;
-/** Room for a line between cards, in cards. */
+/** Space reserved for an edge between cards, in card widths. */
 const LINE_ROOM = 0.2;
 
-/** A card, or a line on its way through a layer. */
+/** An item in a layer: either a card or an edge that passes through the layer. */
 interface Spot {
   readonly room: number;
   readonly before: Spot[];
@@ -36,7 +37,10 @@ interface Spot {
   at: number;
 }
 
-/** @param needs positions of the cards that each one needs: no circles. */
+/**
+ * Lays out a graph.
+ * @param needs The indexes of each card's dependencies. The graph must be acyclic.
+ */
 export function layOut(needs: readonly (readonly number[])[]): Layout {
   const layerOf = layersOf(needs);
   const layers: Spot[][] = Array.from({ length: Math.max(0, ...layerOf) + 1 }, () => []);
@@ -72,7 +76,10 @@ export function layOut(needs: readonly (readonly number[])[]): Layout {
   };
 }
 
-/** As far from the start as the longest way there; what needs nothing stands right before what needs it. */
+/**
+ * Assigns each card to a layer by its longest path from a root. A card without dependencies is
+ * placed just before its first dependent.
+ */
 function layersOf(needs: readonly (readonly number[])[]): number[] {
   const layers = needs.map(() => -1);
   const layerOf = (card: number): number => {
@@ -89,7 +96,7 @@ function layersOf(needs: readonly (readonly number[])[]): number[] {
   );
 }
 
-/** Without the lines that a longer way says already: a → c when there is a → b → c. */
+/** Returns the edges of the transitive reduction: a → c is omitted if a → b → c exists. */
 function shortest(
   needs: readonly (readonly number[])[],
   layerOf: readonly number[],
@@ -105,12 +112,15 @@ function shortest(
   });
 }
 
-/** Each goes to the middle of those that it is tied to, layer by layer, there and back. */
+/**
+ * Moves each item to the average position of its neighbours, sweeping forwards and backwards
+ * through the layers.
+ */
 function arrange(layers: readonly Spot[][]): void {
   for (const layer of layers) spread(layer);
   for (let sweep = 0; sweep < SWEEPS; sweep++) {
     const isForth = sweep % 2 === 0;
-    // At last the order stays as it is, and all move as near to each other as it allows.
+    // The last sweeps keep the order fixed and only move connected items closer together.
     const isSorting = sweep < SWEEPS - 4;
     for (const layer of isForth ? layers : layers.toReversed()) {
       const tied = (spot: Spot): readonly Spot[] => {
@@ -127,7 +137,10 @@ function arrange(layers: readonly Spot[][]): void {
   }
 }
 
-/** Moves what overlaps apart, as little as possible, in its order: neighbours that touch move as one block. */
+/**
+ * Separates overlapping items with minimal movement, preserving their order. Items that touch move
+ * as one block.
+ */
 function spread(layer: readonly Spot[]): void {
   const blocks: { spots: Spot[]; room: number; start: number }[] = [];
   for (const spot of layer) {

@@ -1,19 +1,27 @@
-/** What a run waited for, from its end back to its start, and what would make it shorter. */
+/** Finds the critical path of a run and suggests how to shorten it. */
 import { isEarlier, moduleOf, type Times } from './executions.ts';
 import type { RunModel } from './run-model.ts';
 import { groupName } from './steps.ts';
 import { grouped } from '../ui/format.ts';
 
-/** Below this share a step is not worth a word of advice. */
+/**
+ * No advice is given unless one cause accounts for at least this fraction of the run's duration.
+ */
 const SHARE_MIN = 0.1;
-/** On average so many modules at once are one: starts and ends never fit to the millisecond. */
+/**
+ * A module counts as running alone if the average concurrency is below this. The margin allows for
+ * small overlaps at its start and end.
+ */
 const ALONE_MAX = 1.3;
-/** Who waits while others of the run go on being started waits for a turn: a start in each so many parts of the time. */
+/**
+ * A wait is split into this many intervals. If another module of the run started in every interval,
+ * the wait is attributed to a lack of slots.
+ */
 const TURNS = 8;
 
 /**
- * Executions, the first one first: each began after the one before it, which ended last of all that it waited for. That is what
- * its module needs, or an earlier execution of the module itself.
+ * Returns the executions on the critical path, in time order. The predecessor of each execution is
+ * whatever it waited for longest: a dependency, or an earlier execution of the same module.
  */
 export function longestPath(model: RunModel, { from, to, order }: Times): number[] {
   const { needs, itemOf } = model;
@@ -32,7 +40,10 @@ export function longestPath(model: RunModel, { from, to, order }: Times): number
     if (of !== -1 && (known === undefined || to[execution]! > to[known]!))
       lastItem.set(of, execution);
   }
-  /** Of what it needs, what ended last; through modules that were not executed themselves. */
+  /**
+   * Returns the earlier execution or dependency that ended last, or -1. It looks through
+   * dependencies that were not executed.
+   */
   const before = (execution: number): number => {
     const module = moduleOf(model, execution);
     let found = -1;
@@ -62,22 +73,22 @@ export function longestPath(model: RunModel, { from, to, order }: Times): number
 }
 
 export interface Advice {
-  /** `71 % of the time went into ` */
+  /** The text before the name, such as `71 % of the time was spent in `. */
   readonly text: string;
-  /** A module, or what several are called together; '' = none. */
+  /** The name of a module or a group of modules, or '' for none. */
   readonly name: string;
   readonly rest: string;
 }
 
-/** Where the time of the longest path went. */
+/** A breakdown of the time on the critical path. */
 interface Spent {
   waitedMs: number;
   fetchedMs: number;
-  /** In executions that did not count. */
+  /** Time spent in executions that had to be repeated. */
   againMs: number;
-  /** What is called the same, together. */
+  /** Executions and their running time, by group name. */
   readonly groups: Map<string, { readonly executions: number[]; ms: number }>;
-  /** What was executed again most. */
+  /** Time spent in executions that had to be repeated, by group name. */
   readonly again: Map<string, number>;
   readonly waits: (readonly [from: number, to: number])[];
 }
@@ -116,7 +127,9 @@ function spentOn(model: RunModel, times: Times, path: readonly number[]): Spent 
   return spent;
 }
 
-/** What took most of the time on the longest path. @returns undefined while nothing stands out. */
+/**
+ * Describes the largest use of time on the critical path. Returns undefined if nothing stands out.
+ */
 export function advice(model: RunModel, times: Times, path: readonly number[]): Advice | undefined {
   const { from, to, begin, end } = times;
   const { waitedMs, fetchedMs, againMs, groups, again, waits } = spentOn(model, times, path);
@@ -167,9 +180,9 @@ export function advice(model: RunModel, times: Times, path: readonly number[]): 
   };
 }
 
-/** How many modules ran at once. */
+/** Measures how many modules ran concurrently. */
 class Load {
-  /** Starts and ends, each in order, with the sum of all up to there. */
+  /** Sorted start times and end times, each with prefix sums. */
   readonly #starts: Summed;
   readonly #ends: Summed;
 
@@ -178,7 +191,10 @@ class Load {
     this.#ends = new Summed(Float64Array.from(order, (module) => to[module]!));
   }
 
-  /** How much of the time others were executed one after the other. */
+  /**
+   * Returns the total length of the waits during which other modules kept starting, which indicates
+   * a lack of slots.
+   */
   queuedMs(waits: readonly (readonly [from: number, to: number])[]): number {
     return waits.reduce((sum, [from, to]) => {
       const turn = (to - from) / TURNS;
@@ -188,7 +204,7 @@ class Load {
     }, 0);
   }
 
-  /** On average. */
+  /** Returns the average concurrency during the spans. */
   during(spans: readonly (readonly [from: number, to: number])[]): number {
     let [worked, length] = [0, 0];
     for (const [from, to] of spans) {
@@ -198,7 +214,7 @@ class Load {
     return length === 0 ? 0 : worked / length;
   }
 
-  /** Time that all modules together had run by then. */
+  /** Returns the combined running time of all modules up to `at`. */
   #until(at: number): number {
     return this.#starts.before(at) - this.#ends.before(at);
   }
@@ -211,14 +227,15 @@ class Summed {
 
   constructor(times: Float64Array) {
     this.#sorted = times.sort();
-    // From the first one on: sums of times since 1970 would lose the milliseconds.
+    // Sum offsets from the first time, because sums of epoch timestamps would lose millisecond
+    // precision.
     this.#first = times[0] ?? 0;
     this.#sums = new Float64Array(times.length + 1);
     for (const [index, at] of times.entries())
       this.#sums[index + 1] = this.#sums[index]! + (at - this.#first);
   }
 
-  /** How many there are before this one. */
+  /** Returns the number of times earlier than `at`. */
   count(at: number): number {
     let [low, high] = [0, this.#sorted.length];
     while (low < high) {
@@ -229,7 +246,7 @@ class Summed {
     return low;
   }
 
-  /** Sum of `at - time` over all earlier times. */
+  /** Returns the sum of `at - time` over all times earlier than `at`. */
   before(at: number): number {
     const count = this.count(at);
     return count * (at - this.#first) - this.#sums[count]!;

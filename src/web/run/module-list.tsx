@@ -1,4 +1,4 @@
-/** Every module of a run as a row. */
+/** The List tab of a run, which shows one row per module. */
 import { useMemo } from 'preact/hooks';
 import { nodeNow } from '../api/api.ts';
 import { now } from '../api/cluster.ts';
@@ -71,7 +71,7 @@ function Row({
   );
 }
 
-/** How long it ran, or has been running. */
+/** Returns how long the module ran or has been running, as text. */
 export function timeOf(model: RunModel, position: number): string {
   const state = stateOf(model.phases[position]!);
   if (state === 'running')

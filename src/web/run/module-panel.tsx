@@ -1,4 +1,4 @@
-/** One module: why it is where it is, what it printed, what it left. */
+/** The detail panel of a module: why it is waiting, its logs, and its outputs and artifacts. */
 import { memoryText } from '../../core/lib/memory-text.ts';
 import { useAnswer } from '../api/use-query.ts';
 import { FileList } from './files.tsx';
@@ -68,7 +68,7 @@ export function ModulePanel({ run, model, name }: { run: string; model: RunModel
   );
 }
 
-/** Asked of the leader while the module waits: what keeps it changes. */
+/** Explains why a module is waiting. It polls the leader, because the reason can change. */
 function Why({ run, module }: { run: string; module: string }) {
   const known = useAnswer('explanation', [run, module], WHY_EVERY_MS);
   if (known === undefined) return null;

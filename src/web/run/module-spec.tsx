@@ -1,4 +1,4 @@
-/** What a module was told to do. */
+/** Shows a module's command, environment variables and time limits. */
 import { useSignal } from '@preact/signals';
 import { useAnswer } from '../api/use-query.ts';
 import { duration } from '../ui/format.ts';

@@ -1,7 +1,9 @@
-/** Orders in which the modules of a run can be listed. */
+/** Sort orders for a run's module list. */
 import { stateOf, states, type RunModel } from './run-model.ts';
 
-/** By the word in the address; '' is that of the pipeline. */
+/**
+ * Labels by the value of the `order` query parameter. The empty value keeps the pipeline's order.
+ */
 export const orders = {
   '': 'Pipeline order',
   state: 'Failed first',
@@ -9,7 +11,7 @@ export const orders = {
   start: 'Latest first',
 } as const;
 
-/** @param now end of what is still running. */
+/** @param now The end time to use for modules that are still running. */
 export function ordered(
   model: RunModel,
   positions: readonly number[],

@@ -1,4 +1,4 @@
-/** Modules painted on a canvas, which hover, arrow keys and clicks reach all the same. */
+/** A canvas chart of modules that supports hovering, clicking and arrow keys. */
 import { signal, type Signal } from '@preact/signals';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import type { Canvas } from '../ui/canvas.ts';
@@ -8,7 +8,10 @@ import { setQuery } from '../route.ts';
 import { stateOf, type RunModel } from './run-model.ts';
 import type { Arrow, Box } from './squares.ts';
 
-/** What lies where; made anew for each width. What is painted has numbers: that of a module is its position. */
+/**
+ * The layout of a chart at one width. Drawn items are identified by number; a module's number is
+ * its position.
+ */
 export interface Places {
   readonly height: number;
   at(x: number, y: number): number | undefined;
@@ -37,15 +40,15 @@ export function Picture<Kind extends Places>({
 }: {
   label: string;
   model: RunModel;
-  /** Name of the module that is looked at. */
+  /** The name of the selected module. */
   chosen: string;
   make: (width: number) => Kind;
   paint: (places: Kind, canvas: Canvas) => void;
-  /** Module of what is painted. @default the same number */
+  /** Maps a drawn item to its module. By default the two numbers are the same. */
   moduleOf?: (painted: number) => number;
-  /** What there is to know of it, besides the name. @default machine and time */
+  /** Returns the details shown after an item's name. The default is its node and duration. */
   say?: (painted: number) => string;
-  /** From side to side, by mouse or finger. @default nothing is chosen so */
+  /** Called when the user drags across a horizontal range. If omitted, dragging is disabled. */
   choosePart?: (places: Kind, from: number, to: number) => void;
 }) {
   const canvas = useRef<HTMLCanvasElement>(null);
@@ -94,7 +97,8 @@ export function Picture<Kind extends Places>({
   const under = ({ offsetX, offsetY }: MouseEvent): number | undefined =>
     places?.at(offsetX, offsetY);
   const onKeyDown = (event: KeyboardEvent): void => {
-    // Read without following it: what is pointed at changes with each move, and the picture does not.
+    // Use `peek` to avoid subscribing. The hovered item changes on every pointer move, and the
+    // chart must not repaint each time.
     const from = pointed.peek() ?? model.positionOf(chosen);
     if (event.key === 'Enter' || event.key === ' ') choose(from);
     else if (arrows.has(event.key)) pointed.value = places?.next(from, event.key as Arrow);
@@ -137,13 +141,13 @@ export function Picture<Kind extends Places>({
 
 type Pointer = Signal<number | undefined>;
 
-/** What is being chosen from side to side. */
+/** The horizontal range that the user is dragging across, in pixels. */
 interface Part {
   readonly from: number;
   readonly to: number;
 }
 
-/** Less is a click of an unsteady hand. */
+/** A shorter drag is treated as a click. */
 const PART_PX_MIN = 6;
 
 function isPart({ from, to }: Part): boolean {
@@ -209,7 +213,7 @@ function Frame({ box, class: look }: { box: Box | undefined; class: string }) {
   );
 }
 
-/** Empty, and sharp on dense displays. */
+/** Resizes and clears the canvas, scaling it for high-density displays. */
 function prepared(canvas: HTMLCanvasElement, width: number, height: number): Canvas {
   const ratio = devicePixelRatio;
   const [wide, high] = [Math.round(width * ratio), Math.round(height * ratio)];

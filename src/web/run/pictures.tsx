@@ -1,4 +1,7 @@
-/** The views of a run that are drawn. They come when the first of them is opened, so that the first page stays small. */
+/**
+ * The graphical tabs of a run. They are loaded when one is first opened, to keep the initial
+ * download small.
+ */
 export { AllView } from './all-view.tsx';
 export { StepsView } from './steps-view.tsx';
 export { TimeView } from './time-view.tsx';

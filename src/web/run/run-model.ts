@@ -1,4 +1,7 @@
-/** A run as the page holds it: columns of the node, kept up to date by its events. Pure, so that it is tested without a browser. */
+/**
+ * The browser's model of a run: the columns of the run table, updated by events. This file does not
+ * use the DOM, so it can be tested without a browser.
+ */
 import type { RunEventJson, RunProgressJson } from '../../io/http/views/events.ts';
 import type { RunTableJson } from '../../io/http/views/runs.ts';
 
@@ -6,7 +9,10 @@ export type Phase = RunTableJson['modules']['phase'][number];
 type Terms = NonNullable<RunTableJson['terms']>[number];
 export type Failure = RunTableJson['failures'][number];
 
-/** What people ask for: phases that mean the same to them are one. In the order in which they are shown. */
+/**
+ * The module states shown to users, in display order. Phases that mean the same to a user share one
+ * state.
+ */
 export const states = [
   'failed',
   'running',
@@ -40,9 +46,9 @@ export function noCounts(): Record<State, number> {
 
 export interface Filter {
   readonly text: string;
-  /** '' = all. */
+  /** The state to match, or '' for all states. */
   readonly state: State | '';
-  /** Only some positions. @default all */
+  /** Restricts the search to these module positions. By default all modules are searched. */
   readonly within?: readonly number[];
 }
 
@@ -59,13 +65,19 @@ const noPast: Past = {
   endedAfterMs: [],
 };
 
-/** The node tells the last words of so many failures, and no more. */
+/** The run table includes the last log lines for at most this many failures. */
 const FAILURES_TOLD_MAX = 50;
 
-/** Shorter ones stand in other words, too. */
+/**
+ * Shorter item names are not masked when failures are grouped, because they also occur inside other
+ * words.
+ */
 const ITEM_LENGTH_MIN = 3;
 
-/** What is looked up by name: made when somebody looks, since a large run is on the screen before that. */
+/**
+ * An index from module name to position. It is built on first use, so that a large run renders
+ * sooner.
+ */
 class NameIndex {
   readonly #names: readonly string[];
   #positions: ReadonlyMap<string, number> | undefined;
@@ -75,7 +87,7 @@ class NameIndex {
   }
 
   positionOf(name: string): number | undefined {
-    // Nothing is chosen.
+    // An empty name means that no module is selected, so avoid building the index.
     if (name === '') return undefined;
     if (this.#positions === undefined) {
       const positions = new Map<string, number>();
@@ -87,7 +99,10 @@ class NameIndex {
   }
 }
 
-/** Ms since 1970, 0 for what has not happened or is not told. */
+/**
+ * Converts offsets from `start` to ms since the epoch. The result is 0 where the event has not
+ * happened or was not reported.
+ */
 function timesSince(
   start: number,
   afterMs: readonly number[] | undefined,
@@ -102,40 +117,49 @@ function timesSince(
 export class RunModel {
   readonly runId: string;
   readonly submittedAt: number;
-  /** By which addresses and the node know them. */
+  /** Module names as used in URLs and in the API. */
   readonly names: readonly string[];
-  /** What people call them: `test (linux, 3.10)` for the item `test[1]`. */
+  /** Display names, such as `test (linux, 3.10)` for the item `test[1]`. */
   readonly titles: readonly string[];
   readonly needs: RunTableJson['modules']['needs'];
-  /** Position of the module with `foreach` that an item belongs to; -1 = no item. */
+  /**
+   * For each item, the position of its `foreach` module. The value is -1 for modules that are not
+   * items.
+   */
   readonly itemOf: readonly number[];
   readonly phases: Phase[];
   readonly attempts: number[];
-  /** Ms since 1970; 0 before the first time. */
+  /** When each module last started, in ms since the epoch, or 0 if it has not started. */
   readonly startedAt: Float64Array;
   readonly durations: Float64Array;
-  /** Since when it could be given to a node, ms since 1970; 0 before that, and when it is not known. */
+  /**
+   * When each module became ready, in ms since the epoch, or 0 if it is not ready yet or the time
+   * is unknown.
+   */
   readonly readyAt: Float64Array;
-  /** For how long its files were fetched; Infinity while they are. */
+  /** How long each module spent fetching files, or Infinity while it is still fetching. */
   readonly filesMs: Float64Array;
-  /** From when it was given to its node until it ran. */
+  /** The time from each module's assignment to a node until it began running. */
   readonly beganMs: Float64Array;
-  /** Executions that do not count. */
+  /** Executions other than each module's latest or accepted one, such as failed attempts. */
   readonly past: Past;
   readonly nodes: string[];
   readonly failures: ReadonlyMap<number, Failure>;
   readonly #terms: ReadonlyMap<number, Terms>;
   readonly #hasAllFailures: boolean;
-  /** A module with `foreach` stands for its items, once it has them. */
+  /** The `foreach` modules that have been expanded. Their items are listed instead. */
   readonly #hidden: ReadonlySet<number>;
   readonly #nodeOf: number[];
   readonly #index: NameIndex;
-  /** Names and titles as they are searched. */
+  /** Lower-cased names and titles for searching, built on first use. */
   #searched: readonly string[] = [];
   readonly counts: Record<State, number>;
   sequence: number;
 
-  /** @param before the same run, earlier. A run only changes its shape by gaining items: with as many modules as before, all that follows from names and needs is kept. */
+  /**
+   * @param before An earlier model of the same run. A run's graph changes only by gaining items, so
+   * data derived from names and dependencies is reused if the module count is unchanged.
+   */
   constructor(table: RunTableJson, before?: RunModel) {
     const { modules, run } = table;
     const same = before?.names.length === modules.name.length ? before : undefined;
@@ -176,12 +200,15 @@ export class RunModel {
     return this.names.length - this.#hidden.size;
   }
 
-  /** False for a module that its items stand for. */
+  /** Returns false for a `foreach` module whose items are listed instead. */
   isListed(position: number): boolean {
     return !this.#hidden.has(position);
   }
 
-  /** Its `if`, and whether it may fail; undefined for most. */
+  /**
+   * Returns the module's `if` condition and whether it is allowed to fail, or undefined if neither
+   * is set.
+   */
   termsOf(position: number): Terms | undefined {
     return this.#terms.get(position) ?? this.#terms.get(this.itemOf[position]!);
   }
@@ -194,7 +221,10 @@ export class RunModel {
     return this.#index.positionOf(name);
   }
 
-  /** @returns whether the table has to be asked for again: the event brings modules, or a failure whose last words are wanted. */
+  /**
+   * Applies an event. Returns true if the table must be fetched again, for example because the
+   * event adds modules or reports a failure whose log lines are needed.
+   */
   apply(event: RunEventJson): boolean {
     if (event.sequence <= this.sequence) return false;
     this.sequence = event.sequence;
@@ -204,7 +234,7 @@ export class RunModel {
     if (position === undefined) return true;
     const phase = event.phase as Phase;
     const at = Date.parse(event.at ?? '') || 0;
-    // It is tried again: the execution that is over is one of those that do not count now.
+    // The module is being retried, so its finished execution has moved to `past`.
     const isAgain = stateOf(this.phases[position]!) === 'running' && phase === 'ready';
     if (!this.#hidden.has(position)) {
       this.counts[stateOf(this.phases[position]!)] -= 1;
@@ -226,11 +256,15 @@ export class RunModel {
         0,
         at - this.startedAt[position]! - event.durationMs,
       );
-    // Of a run that goes on, it may say that the run was cancelled and cleans up.
+    // A cancelled module may mean that the run was cancelled and is now cleaning up, which only the
+    // table reports.
     return isAgain || phase === 'cancelled' || (phase === 'failed' && !this.#hasAllFailures);
   }
 
-  /** What the leader says of those that run: whether they have begun, or still fetch files. */
+  /**
+   * Records which running modules have begun and which are still fetching files, as reported by the
+   * leader.
+   */
   begun({ modules }: RunProgressJson): void {
     for (const { module, beganAt } of modules) {
       const position = this.#index.positionOf(module);
@@ -242,7 +276,7 @@ export class RunModel {
     }
   }
 
-  /** Positions of the modules that fit, in their order. */
+  /** Returns the positions of the modules that match the filter, in order. */
   matching({ text, state, within }: Filter): number[] {
     const wanted = text.toLowerCase();
     if (wanted !== '' && this.#searched.length === 0)
@@ -264,7 +298,10 @@ export class RunModel {
     return found;
   }
 
-  /** Failures that look the same, largest group first: two thousand modules without room are one thing to mend. Those that may fail come last. */
+  /**
+   * Groups similar failures, because thousands of modules with the same error are one problem to
+   * fix. Larger groups come first, and allowed failures come last.
+   */
   failureGroups(): FailureGroup[] {
     const groups = new Map<string, { -readonly [key in keyof FailureGroup]: FailureGroup[key] }>();
     for (const failure of this.failures.values()) {
@@ -297,14 +334,17 @@ function titlesOf({ modules: { name, itemOf }, itemNames }: RunTableJson): reado
 export interface FailureGroup {
   readonly first: Failure;
   readonly reason: string;
-  /** The last line that it printed. */
+  /** The last log line of the group's first failure. */
   readonly words: string;
-  /** The run does not fail for them. */
+  /** Whether these modules are allowed to fail without failing the run. */
   readonly mayFail: boolean;
   readonly modules: readonly number[];
 }
 
-/** Items of a step fail in the same way when nothing but their own names differs: `no room for one.jpg`. */
+/**
+ * Masks the item's name in a log line, so that errors such as `no space for one.jpg` and `no space
+ * for two.jpg` are grouped together.
+ */
 function withoutItem(words: string, title: string): string {
   const [, item = ''] = / \((.+)\)$/.exec(title) ?? [];
   return item.length < ITEM_LENGTH_MIN ? words : words.replaceAll(item, '…');

@@ -1,4 +1,7 @@
-/** The run that is looked at: asked for once, then kept up to date by its events. */
+/**
+ * Holds the run that is currently open. The run is fetched once and then updated from its event
+ * stream.
+ */
 import { effect, signal } from '@preact/signals';
 import type { RunEventJson } from '../../io/http/views/events.ts';
 import type { RunTableJson } from '../../io/http/views/runs.ts';
@@ -8,9 +11,9 @@ import { followEvents } from '../api/event-stream.ts';
 import { Pace } from '../ui/redraw.ts';
 import { RunModel } from './run-model.ts';
 
-/** A run that changes all the time is asked for again no more often than this, */
+/** Minimum delay between fetches of the run table. */
 const AGAIN_MS = 1000;
-/** and after so many times as long as the answer took. */
+/** The delay between fetches is also at least this many times the duration of the last fetch. */
 const AGAIN_SHARE = 3;
 
 export interface OpenRun {
@@ -19,12 +22,12 @@ export interface OpenRun {
 }
 
 export const openRun = signal<OpenRun | undefined>(undefined);
-/** Rises when the model has changed and there is time to draw it. */
+/** A counter that triggers redraws. It increases after the model changes, at a throttled rate. */
 export const changes = signal(0);
-/** Why there is nothing to show; '' when there is. */
+/** The error that prevented the run from loading, or '' if there is none. */
 export const problem = signal('');
 
-/** @returns ends it. */
+/** Loads a run and keeps it up to date. Returns a function that stops the updates. */
 export function watchRun(run: string): () => void {
   const ended = new AbortController();
   let endEvents: (() => void) | undefined;
@@ -76,7 +79,7 @@ export function watchRun(run: string): () => void {
   void load();
   const endClock = effect(() => {
     void now.value;
-    // What runs gets longer, also when nothing happens.
+    // Redraw every second, because the durations of running modules grow without any events.
     if ((openRun.peek()?.model.counts.running ?? 0) > 0) pace.ask();
   });
   return () => {
@@ -87,13 +90,13 @@ export function watchRun(run: string): () => void {
   };
 }
 
-/** The model as it is now, for whatever draws it. */
+/** Returns the current model and subscribes the calling component to its changes. */
 export function currentModel(): RunModel | undefined {
   void changes.value;
   return openRun.value?.model;
 }
 
-/** The title of the tab tells how the run goes, also while another one is in front. */
+/** Shows the run's progress in the tab title, so that it is visible from other tabs. */
 effect(() => {
   const name = openRun.value?.table.run.name;
   const model = currentModel();

@@ -1,4 +1,4 @@
-/** A run: how far it is, what failed and with which words, every module. */
+/** The page of a run: its progress, its failures with their last log lines, and its modules. */
 import { signal } from '@preact/signals';
 import { useLayoutEffect, useMemo } from 'preact/hooks';
 import type { RunSummaryJson } from '../../io/http/views/runs.ts';
@@ -17,13 +17,14 @@ import { late } from '../ui/lazy.tsx';
 import { amount, grouped, lengthOf } from '../ui/format.ts';
 import { write } from '../api/writes.tsx';
 
-/** Lines of a failure that are seen without a click. */
+/** Number of log lines shown inline for a failure. */
 const LAST_WORDS = 10;
 const GROUPS_SHOWN = 3;
 const WHY_EVERY_MS = 3000;
 
 export function Run({ id }: { id: string }) {
-  // Before anything is painted: what is asked for takes as long.
+  // A layout effect starts the request before the first paint, so that loading and painting
+  // overlap.
   useLayoutEffect(() => watchRun(id), [id]);
   const text = query('find');
   const state = query('state') as State | '';
@@ -69,7 +70,7 @@ export function Run({ id }: { id: string }) {
           chosen={module}
         />
       </div>
-      {/* There before anybody chooses a module. */}
+      {/* Rendered even without a selection, so that the panel's code is loaded before it is needed. */}
       <ModulePart>
         {({ ModulePanel }) =>
           module === '' ? null : <ModulePanel run={run.runId} model={model} name={module} />
@@ -79,7 +80,7 @@ export function Run({ id }: { id: string }) {
   );
 }
 
-/** Modules of the step that one of them stands for. */
+/** Returns the modules of the step that contains the module named `key`. */
 function membersOf(model: RunModel, key: string): readonly number[] {
   const { list, stepOf } = stepsOf(model);
   const module = model.positionOf(key);
@@ -97,7 +98,7 @@ function viewName(): ViewName {
   return name in views ? (name as ViewName) : 'list';
 }
 
-/** One selection, seen in four ways. */
+/** The tabs that switch between four views of the same filtered modules. */
 function Tabs() {
   const names = Object.keys(views) as ViewName[];
   const shown = viewName();
@@ -178,10 +179,10 @@ function Filters({
   within,
 }: {
   model: RunModel;
-  /** Modules of the step that is chosen. */
+  /** The modules of the selected step. */
   within: readonly number[] | undefined;
 }) {
-  // The model stays the same one while its modules move on.
+  // Subscribe to changes explicitly, because the model is mutated in place.
   void changes.value;
   const state = query('state');
   const step = query('step');
@@ -267,9 +268,12 @@ function Head({
 }
 
 const refused = signal('');
-/** The run that was cancelled here and goes on, known before its table says so. */
+/**
+ * The ID of the run that was cancelled from this page and is still cleaning up. It is set before
+ * the run table reports this.
+ */
 const cancelled = signal('');
-/** The run whose last verb is not answered yet. */
+/** The ID of the run that has an action in flight. */
 let asked = '';
 
 function Actions({ run, cleansUp }: { run: RunSummaryJson; cleansUp: boolean }) {
@@ -278,7 +282,8 @@ function Actions({ run, cleansUp }: { run: RunSummaryJson; cleansUp: boolean }) 
   const act =
     (verb: string, body?: unknown) =>
     async (event: MouseEvent): Promise<void> => {
-      // A double click is one wish, and so is a click that is repeated since no answer comes: a second cancel means more.
+      // Ignore double clicks and clicks during a pending request, because a second cancel would
+      // also abort the cleanup.
       if (event.detail > 1 || asked === runId) return;
       asked = runId;
       refused.value = '';
@@ -336,7 +341,10 @@ function Actions({ run, cleansUp }: { run: RunSummaryJson; cleansUp: boolean }) 
   );
 }
 
-/** Why what is ready does not run: asked without being asked for, since it is the question that everybody has. */
+/**
+ * Explains why ready modules are not running. It is shown without a click because this is the most
+ * common question.
+ */
 function Kept({ run, model }: { run: string; model: RunModel }) {
   const explained = useAnswer('kept', [run], WHY_EVERY_MS);
   if (explained === undefined || explained.groups.length === 0) return null;
@@ -362,7 +370,7 @@ function titleOf(model: RunModel, name: string): string {
   return model.titles[model.positionOf(name) ?? -1] ?? name;
 }
 
-/** From the failure to its last line without a click. */
+/** Shows each group of failures with its last log lines. */
 function Failures({ model }: { model: RunModel }) {
   const groups = model.failureGroups();
   if (groups.length === 0) return null;

@@ -1,4 +1,4 @@
-/** Where each module lies in a picture, and which one an arrow key leads to. */
+/** The layout of the module grid, with hit testing and arrow key navigation. */
 
 export interface Box {
   readonly x: number;
@@ -9,14 +9,14 @@ export interface Box {
 
 export type Arrow = 'ArrowLeft' | 'ArrowRight' | 'ArrowUp' | 'ArrowDown';
 
-/** Ten thousand squares within a hand's breadth. */
+/** Target height of the grid in pixels. It is enough for ten thousand squares. */
 const HEIGHT_WANTED = 330;
 const SIDE_MIN = 2;
 const SIDE_MAX = 24;
-/** Smaller squares touch each other. */
+/** Squares smaller than this many pixels are drawn without gaps. */
 const TIGHT = 6;
 
-/** One square for each module, row by row. */
+/** A grid with one square per module, filled row by row. */
 export class Squares {
   readonly modules: readonly number[];
   readonly side: number;
@@ -39,7 +39,7 @@ export class Squares {
     this.#indexOf = new Map(modules.map((module, index) => [module, index]));
   }
 
-  /** Module under the pointer; undefined beside them. */
+  /** Returns the module at a point, or undefined if there is none. */
   at(x: number, y: number): number | undefined {
     const column = Math.floor(x / this.side);
     if (x < 0 || y < 0 || column >= this.#columns) return undefined;
@@ -50,7 +50,10 @@ export class Squares {
     return this.side < TIGHT;
   }
 
-  /** Boxes to paint, by look. Where squares touch each other, neighbours in a row that look the same are one. */
+  /**
+   * Returns the boxes to paint, grouped by style. In a grid without gaps, adjacent squares in a row
+   * with the same style are merged into one box.
+   */
   boxesBy(lookOf: (module: number) => number): ReadonlyMap<number, readonly Box[]> {
     const { modules, side, isTight } = this;
     const boxes = new Map<number, Box[]>();

@@ -1,4 +1,4 @@
-/** A run as its steps, each a card, in the order in which they need each other. */
+/** The Dependencies tab of a run, which draws the dependency graph with one card per step. */
 import { signal } from '@preact/signals';
 import { useLayoutEffect, useMemo, useRef } from 'preact/hooks';
 import { layOut, type Layout, type Line } from './layers.ts';
@@ -11,12 +11,12 @@ import { amount, duration, grouped, stateSigns, termsText } from '../ui/format.t
 
 const CARDS_MAX = 150;
 const LINES_AROUND = 2;
-/** Neighbours that are named in words. */
+/** Maximum number of dependencies or dependents listed by name. */
 const NAMES_MAX = 6;
 const CARD = { width: 190, height: 84 };
-/** Between layers lines need more room than between cards. */
+/** The gap between layers is larger than the gap between cards, to leave space for the edges. */
 const GAP = { layers: 46, cards: 14 };
-/** Below it layers lie below each other, else beside each other. */
+/** Below this width the graph runs from top to bottom instead of from left to right. */
 const WIDE_PX = 700;
 
 interface Point {
@@ -30,9 +30,9 @@ export function StepsView({
   chosen,
 }: {
   model: RunModel;
-  /** Key of the step that is looked at; '' = none. */
+  /** The key of the selected step, or '' for none. */
   step: string;
-  /** Name of the module that is looked at. */
+  /** The name of the selected module. */
   chosen: string;
 }) {
   const frame = useRef<HTMLDivElement>(null);
@@ -47,7 +47,7 @@ export function StepsView({
   const steps = stepsOf(model);
   const own = stepAt(model, steps, step === '' ? chosen : step);
   const isFolded = steps.list.length <= CARDS_MAX;
-  // Chosen once: the picture does not run away with the work.
+  // The initial focus is chosen once, so that the graph does not shift as the run progresses.
   const first = useMemo(() => firstOfInterest(model, steps), [steps]);
   const centre = isFolded ? -1 : (own ?? first);
   const { shown, layout } = useMemo(() => {
@@ -90,7 +90,10 @@ function stepAt(model: RunModel, { stepOf }: Steps, name: string): number | unde
   return module === undefined ? undefined : stepOf[module];
 }
 
-/** Where somebody would look first: at a failure, or what runs. */
+/**
+ * Returns the step to focus initially: the first with a failed module, or else the first with a
+ * running one.
+ */
 function firstOfInterest(model: RunModel, { stepOf }: Steps): number {
   const found = (['failed', 'running'] as const)
     .map((state) => model.matching({ text: '', state })[0])
@@ -98,7 +101,7 @@ function firstOfInterest(model: RunModel, { stepOf }: Steps): number {
   return stepOf[found ?? 0]!;
 }
 
-/** What the lines say, in words. */
+/** Lists the selected step's dependencies and dependents as text. */
 function Ties({ steps, own }: { steps: readonly Step[]; own: number }) {
   const { name, needs } = steps[own]!;
   const neededBy = steps.filter((other) => other.needs.includes(own));
@@ -127,7 +130,7 @@ function Cards({
 }: {
   model: RunModel;
   steps: readonly Step[];
-  /** Positions of the steps that have a card. */
+  /** The positions of the steps that are drawn as cards. */
   shown: readonly number[];
   layout: Layout;
   isDown: boolean;
@@ -199,7 +202,10 @@ const directions: Readonly<Record<string, Point | undefined>> = {
   ArrowDown: { x: 0, y: 1 },
 };
 
-/** The card that an arrow key leads to: near, and rather straight ahead than aside; -1 = there is none. */
+/**
+ * Returns the card that an arrow key moves to, or -1 if there is none. It prefers cards that are
+ * close and straight ahead.
+ */
 function nearest(points: readonly Point[], from: number, { x, y }: Point): number {
   const start = points[from]!;
   let [found, least] = [-1, Infinity];
@@ -213,7 +219,10 @@ function nearest(points: readonly Point[], from: number, { x, y }: Point): numbe
   return found;
 }
 
-/** From card to card, level where it leaves and arrives, and straight through the layers between. */
+/**
+ * Returns the SVG path of an edge. The path curves between layers and runs straight through any
+ * layers that it crosses.
+ */
 function pathOf(
   { from, through }: Line,
   { cards }: Layout,
@@ -268,7 +277,7 @@ function Card({
         ? duration(slowestMs)
         : `${duration(typicalMs)}, slowest ${duration(slowestMs)}`;
   const first = step.members[0]!;
-  // Of items, what their module says holds for all of them.
+  // For items, show the condition of their `foreach` module, which applies to all of them.
   const terms = termsText(model.termsOf(model.itemOf[first] === -1 ? first : model.itemOf[first]!));
   const choose = (): void =>
     setQuery({ step: isChosen ? '' : step.key, module: isOne && !isChosen ? step.key : '' }, true);

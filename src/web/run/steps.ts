@@ -1,20 +1,26 @@
-/** A run folded into steps: modules with the same name apart from numbers that need the same steps are one. */
+/**
+ * Groups a run's modules into steps. Modules form one step if their names differ only in numbers
+ * and they depend on the same steps.
+ */
 import { noCounts, stateOf, type RunModel, type State } from './run-model.ts';
 
 export interface Step {
-  /** Name of its first module, which no other step has: it stands in the address. */
+  /** The name of the step's first module. It is unique and identifies the step in URLs. */
   readonly key: string;
-  /** `encode` for encode-0001, encode-0002, …; a module on its own has its whole name. */
+  /**
+   * The display name, such as `encode` for encode-0001, encode-0002 and so on. A step with one
+   * module uses that module's full name.
+   */
   readonly name: string;
-  /** Positions of its modules, in their order. */
+  /** The positions of the step's modules, in order. */
   readonly members: readonly number[];
-  /** Positions of other steps. */
+  /** The positions of the steps that this step depends on. */
   readonly needs: readonly number[];
 }
 
 export interface Steps {
   readonly list: readonly Step[];
-  /** Position of the step, by that of the module. */
+  /** Maps a module's position to its step's position. */
   readonly stepOf: Int32Array;
 }
 
@@ -22,7 +28,7 @@ type Shape = Pick<RunModel, 'names' | 'needs' | 'itemOf'>;
 
 const folded = new WeakMap<Shape['names'], Steps>();
 
-/** Done once for each shape of a run. */
+/** Returns the steps of a run. The result is cached until the run gains modules. */
 export function stepsOf(run: Shape): Steps {
   const known = folded.get(run.names);
   if (known !== undefined) return known;
@@ -33,7 +39,7 @@ export function stepsOf(run: Shape): Steps {
 
 function fold({ names, needs, itemOf }: Shape): Steps {
   const stepOf = new Int32Array(names.length).fill(-1);
-  /** By the steps that are needed, then by name. */
+  /** Step positions, indexed by the steps they depend on and then by name stem. */
   const positions = new Map<string, Map<string, number>>();
   const needsOf: (readonly number[])[] = [];
   for (const module of inOrder(needs, itemOf)) {
@@ -61,7 +67,7 @@ function fold({ names, needs, itemOf }: Shape): Steps {
 }
 
 function stepsNeeded(needs: readonly number[], stepOf: Int32Array): readonly number[] {
-  // Most modules of a large run: nothing is made for them but this.
+  // Most modules of a large run have at most one dependency, so avoid allocating a set for them.
   if (needs.length === 0) return needs;
   if (needs.length === 1) return [stepOf[needs[0]!]!];
   const steps = new Set<number>();
@@ -69,11 +75,15 @@ function stepsNeeded(needs: readonly number[], stepOf: Int32Array): readonly num
   return [...steps].toSorted((a, b) => a - b);
 }
 
-/** Every module behind those that it needs; items are left out, since they are where their module is. */
+/**
+ * Returns the modules in topological order. Items are omitted, because they take the place of their
+ * `foreach` module.
+ */
 export function inOrder(needs: Shape['needs'], itemOf: Shape['itemOf']): Int32Array {
   const { length } = needs;
   const missing = new Int32Array(length);
-  // Those that need a module lie side by side, up to where those of the next one begin.
+  // The dependents of all modules are stored in one flat array, `neededBy`. Each module's range
+  // ends where the next module's begins.
   const ends = new Int32Array(length + 1);
   for (let module = 0; module < length; module++) {
     const list = needs[module]!;
@@ -88,7 +98,7 @@ export function inOrder(needs: Shape['needs'], itemOf: Shape['itemOf']): Int32Ar
   let found = 0;
   for (let module = 0; module < length; module++)
     if (missing[module] === 0) ready[found++] = module;
-  // It grows while it is read.
+  // `ready` is a queue that grows during the loop.
   for (let index = 0; index < found; index++) {
     const module = ready[index]!;
     for (let at = ends[module]!; at < ends[module + 1]!; at++)
@@ -99,7 +109,10 @@ export function inOrder(needs: Shape['needs'], itemOf: Shape['itemOf']): Int32Ar
 
 const [ZERO, NINE] = [48, 57];
 
-/** With `#` for each number, and without the items of parts: `deploy (eu)/push` is `deploy/push`. */
+/**
+ * Replaces each number in a name with `#`, and removes the item labels of reusable pipelines, so
+ * `deploy (eu)/push` becomes `deploy/push`.
+ */
 function stemOf(whole: string): string {
   const name = whole.includes(')/') ? whole.replaceAll(/ \([^()]*\)(?=\/)/g, '') : whole;
   let stem = '';
@@ -118,7 +131,10 @@ function isDigit(text: string, at: number): boolean {
   return code >= ZERO && code <= NINE;
 }
 
-/** What many modules are called together: `encode-0412` → `encode`, `left-3-of-9` → `left-…-of`. */
+/**
+ * Returns the name shared by a group of modules: `encode-0412` → `encode`, `left-3-of-9` →
+ * `left-…-of`.
+ */
 export function groupName(name: string): string {
   const stem = stemOf(name.replace(/\[\d+\]$/, ''))
     .replace(/[-_.:]*#$/, '')
@@ -126,7 +142,10 @@ export function groupName(name: string): string {
   return stem === '' ? name : stem;
 }
 
-/** Steps that would be called the same tell their first and last module instead. */
+/**
+ * Names the steps. Steps whose names would collide are named after their first and last modules
+ * instead.
+ */
 function named(
   members: readonly number[][],
   needs: readonly (readonly number[])[],
@@ -153,7 +172,7 @@ function named(
 
 export interface StepSum {
   readonly counts: Record<State, number>;
-  /** Half of those that have ended took no longer; 0 = none has ended. */
+  /** The median duration of the finished modules, or 0 if none has finished. */
   readonly typicalMs: number;
   readonly slowestMs: number;
 }
@@ -175,7 +194,10 @@ export function sumOf({ members }: Step, { phases, durations }: RunModel): StepS
   };
 }
 
-/** The step with those that it needs, and that need it, over so many lines; nearest first. @returns at most `max`. */
+/**
+ * Returns a step with its dependencies and dependents up to `lines` edges away, nearest first. At
+ * most `max` steps are returned.
+ */
 export function around(steps: readonly Step[], step: number, lines: number, max: number): number[] {
   const neededBy: number[][] = steps.map(() => []);
   for (const [position, { needs }] of steps.entries())

@@ -1,8 +1,8 @@
-/** Which time lies where: a part of a run, in which idle time may be folded. */
+/** Maps between times and x positions on the timeline, with zooming and collapsed idle periods. */
 
-/** Room for time that is folded. */
+/** Width of a collapsed idle period. */
 const FOLD_PX = 16;
-/** Idle time is folded where it would take more than this. */
+/** An idle period is collapsed only if it exceeds this fraction of the visible range. */
 const FOLD_SHARE_MIN = 0.03;
 
 export interface Span {
@@ -15,11 +15,11 @@ export class TimeAxis implements Span {
   readonly to: number;
   readonly left: number;
   readonly width: number;
-  /** Idle times that are folded. */
+  /** The idle periods that are collapsed. */
   readonly folds: readonly Span[];
   readonly #msPerPx: number;
 
-  /** @param width of the whole picture, of which `left` is taken by names. */
+  /** @param width The width of the whole chart, including the `left` pixels used for labels. */
   constructor({ from, to }: Span, left: number, width: number, idle: readonly Span[] = []) {
     this.from = from;
     this.to = Math.max(from + 1, to);
@@ -30,7 +30,7 @@ export class TimeAxis implements Span {
       .map((span) => ({ from: Math.max(from, span.from), to: Math.min(this.to, span.to) }))
       .filter((span) => span.to - span.from > least);
     const idleMs = folds.reduce((sum, span) => sum + span.to - span.from, 0);
-    // Where nothing ran at all there is nothing to fold it against.
+    // If the whole range is idle, do not collapse it, because nothing would remain.
     const isAll = idleMs >= this.to - from;
     this.folds = isAll ? [] : folds;
     const folded = isAll ? 0 : idleMs;
@@ -63,7 +63,10 @@ export class TimeAxis implements Span {
   }
 }
 
-/** When nothing was under way. @param order spans by their start. */
+/**
+ * Returns the periods in which nothing ran.
+ * @param order The indexes of the spans, sorted by start time.
+ */
 export function idleTimes(
   { from, to }: Span,
   order: Iterable<number>,
@@ -82,7 +85,9 @@ export function idleTimes(
 
 const SPAN_MS_MIN = 10;
 
-/** Nearer, or further away, around a time that stays in view. @returns within the whole. */
+/**
+ * Zooms in or out by `factor`, keeping the time `around` in place. The result stays within `whole`.
+ */
 export function zoomed(shown: Span, whole: Span, factor: number, around: number): Span {
   const length = Math.min(
     whole.to - whole.from,
@@ -92,7 +97,7 @@ export function zoomed(shown: Span, whole: Span, factor: number, around: number)
   return within(around - share * length, length, whole);
 }
 
-/** Earlier or later, by a part of what is shown. */
+/** Pans the visible range by a fraction of its length. Negative values move it earlier. */
 export function moved(shown: Span, whole: Span, share: number): Span {
   const length = shown.to - shown.from;
   return within(shown.from + share * length, length, whole);

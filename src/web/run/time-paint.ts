@@ -1,4 +1,7 @@
-/** Paints lanes: names, the axis, and bars of three parts. */
+/**
+ * Paints the timeline: lane labels, the time axis, and bars with queued, fetching and running
+ * segments.
+ */
 import type { Bars } from './bars.ts';
 import { isEarlier, stateOfExecution } from './executions.ts';
 import { paints, type Canvas, type Pen } from '../ui/canvas.ts';
@@ -6,13 +9,16 @@ import { states, type RunModel, type State } from './run-model.ts';
 import { duration } from '../ui/format.ts';
 
 const TICK_PX = 90;
-/** What the filters leave out. */
+/** Opacity of executions that do not match the filters. */
 const FADED = 0.2;
-/** Share of the height of a lane: the three parts are told apart without their colours. */
+/**
+ * Segment heights as fractions of the lane height. The heights differ so that segments can be
+ * distinguished without colour.
+ */
 const WAITED_HEIGHT = 0.15;
 const FETCHED_HEIGHT = 0.5;
 
-/** Names of machines or steps, idle lanes, the axis. */
+/** Paints the lane labels, lane backgrounds and time axis. */
 export function paintFrame(bars: Bars, { draw, width, colour }: Canvas): void {
   const { lanes, laneHeight, height, times, axis } = bars;
   const { left } = axis;
@@ -32,7 +38,7 @@ export function paintFrame(bars: Bars, { draw, width, colour }: Canvas): void {
     if (time > axis.to) break;
     const x = axis.xOf(time);
     const text = at === 0 ? '0' : duration(at);
-    // Within a fold ticks lie upon each other.
+    // Skip ticks that would overlap, which happens inside a collapsed period.
     if (x < free) continue;
     draw.fillStyle = colour('line');
     draw.fillRect(x, 0, 1, bottom + 4);
@@ -67,7 +73,10 @@ function tickMs(wanted: number): number {
   return ticks.find((tick) => tick >= wanted) ?? Math.ceil(wanted / DAY_MS) * DAY_MS;
 }
 
-/** Bars of one colour that end within the same pixel are one, so that a hundred thousand are as quick as what can be seen. */
+/**
+ * Paints the executions. Bars of the same style that end in the same pixel are painted once, so
+ * painting stays fast with a hundred thousand bars.
+ */
 export function paintBars(
   bars: Bars,
   canvas: Canvas,
@@ -107,7 +116,7 @@ export function paintBars(
       const look = 2 * states.indexOf(state) + (isFitting ? 1 : 0);
       const mark = Math.floor(end) * 2 * states.length + look;
       if (mark === painted) continue;
-      // It is out of view, or begins just where the picture ends.
+      // The bar is outside the visible range or starts exactly at its right edge.
       if (bars.boxOf(execution) === undefined) continue;
       painted = mark;
       paintWait(bars, canvas, soft, execution, reached);
@@ -120,7 +129,7 @@ export function paintBars(
   draw.globalAlpha = 1;
 }
 
-/** What does not count any more is hollow. */
+/** Paints an earlier execution as a hollow bar. */
 function paintEarlier(draw: Pen, x: number, y: number, width: number, height: number): void {
   if (width < 4 || height < 5) return draw.fillRect(x, y, width, height - 1);
   draw.fillRect(x, y, width - 1, 2);
@@ -129,7 +138,10 @@ function paintEarlier(draw: Pen, x: number, y: number, width: number, height: nu
   draw.fillRect(x + width - 3, y, 2, height - 1);
 }
 
-/** A thin line before the bar, from when it could have begun; as far as its lane was free. */
+/**
+ * Paints the queue time as a thin line before the bar, without overlapping the previous bar in the
+ * lane.
+ */
 function paintWait(
   bars: Bars,
   { draw }: Canvas,
@@ -147,7 +159,7 @@ function paintWait(
   draw.fillRect(ready, y + height - 1 - part, x - ready, part);
 }
 
-/** Its bars in full colour and with an edge, tied by a thin line. */
+/** Paints the critical path as outlined bars in full colour, joined by a dashed line. */
 export function paintPath(
   bars: Bars,
   { draw, colour }: Canvas,

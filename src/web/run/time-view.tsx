@@ -1,4 +1,7 @@
-/** When what ran where, what the run waited for, and what would make it shorter. */
+/**
+ * The Timeline tab of a run: when and where each module ran, the critical path, and advice on
+ * shortening the run.
+ */
 import { useEffect, useMemo } from 'preact/hooks';
 import { get, nodeNow } from '../api/api.ts';
 import { Bars } from './bars.ts';
@@ -17,10 +20,10 @@ import { amount, duration } from '../ui/format.ts';
 const NAMES_PX = 110;
 const LETTER_PX = 8;
 const NAMES_SHARE = 0.25;
-/** More are no picture, and higher than a browser paints. */
+/** More lanes would be unreadable and would exceed the browser's maximum canvas height. */
 const LANES_MAX = 600;
 const ZOOM = 2;
-/** So often it is asked whether what runs still fetches files. */
+/** Polling interval for whether running modules are still fetching files. */
 const BEGUN_EVERY_MS = 2000;
 
 export function TimeView({
@@ -117,7 +120,10 @@ function spanOf({ from, to }: Times, execution: number): Span {
   return { from: from[execution]!, to: to[execution]! };
 }
 
-/** Rows in which anything ran then; all of them while the whole run is shown. */
+/**
+ * Returns the lanes with an execution in the visible range, or all lanes when the whole run is
+ * shown, up to `LANES_MAX`.
+ */
 function inView(lanes: readonly Lane[], times: Times, shown: Span): readonly Lane[] {
   const isWhole = shown.from <= times.begin && shown.to >= times.end;
   const seen = isWhole
@@ -128,7 +134,10 @@ function inView(lanes: readonly Lane[], times: Times, shown: Span): readonly Lan
   return seen.length > LANES_MAX ? seen.slice(0, LANES_MAX) : seen;
 }
 
-/** In the address as ms after the start of the run, so that it means the same to everybody. */
+/**
+ * Reads the visible range from the URL. It is stored in ms from the start of the run, so a shared
+ * link shows the same range.
+ */
 function shownSpan(whole: Span): Span {
   const [, from, to] = /^(\d+)-(\d+)$/.exec(query('part')) ?? [];
   const span = { from: whole.from + Number(from), to: whole.from + Number(to) };
@@ -141,7 +150,10 @@ function showSpan({ from, to }: Span, whole: Span): void {
   setQuery({ part: isWhole ? '' : `${ms(from)}-${Math.max(ms(from) + 1, ms(to))}` });
 }
 
-/** Zooming keeps what is chosen in view. */
+/**
+ * Returns the time to zoom around: the middle of the selected module if it is visible, or else the
+ * middle of the range.
+ */
 function middleOf({ from, to }: Times, module: number | undefined, shown: Span): number {
   const middle = module === undefined ? 0 : (from[module]! + to[module]!) / 2;
   return middle > shown.from && middle < shown.to ? middle : (shown.from + shown.to) / 2;
@@ -228,7 +240,7 @@ function Legend({ hasEarlier }: { hasEarlier: boolean }) {
   );
 }
 
-/** `attempt 2 on anser · waited 3 s · fetched files for 1 s · ran 20 s` */
+/** Describes an execution, such as `anser · queued 3 s · fetched files for 1 s · ran 20 s`. */
 function story(model: RunModel, times: Times, execution: number): string {
   const { ready, from, fetched, to } = times;
   const node = nodeOf(model, execution);
@@ -249,7 +261,7 @@ function story(model: RunModel, times: Times, execution: number): string {
     .join(' · ');
 }
 
-/** Of machines that take part in the run as long as it lasts. */
+/** Returns the slot count of each live node, or an empty map if the run has finished. */
 function slotsNow(isLive: boolean): Map<string, number> {
   const taking = isLive ? nodes.value : [];
   return new Map(
@@ -259,7 +271,10 @@ function slotsNow(isLive: boolean): Map<string, number> {
   );
 }
 
-/** The log tells how long a module fetched files when it has ended; of those that run the leader knows it. */
+/**
+ * Polls the leader for the fetch times of running modules. The replicated log records a fetch time
+ * only after the module ends.
+ */
 function useBegun(run: string, model: RunModel, isLive: boolean): void {
   useEffect(() => {
     if (!isLive) return undefined;

@@ -1,4 +1,7 @@
-/** The cluster as a picture that can be touched: machines, what reaches whom, and a line that parts them. */
+/**
+ * An interactive diagram of the simulated cluster. It shows nodes and links, and the user can draw
+ * a line to partition the network.
+ */
 import { useSignal } from '@preact/signals';
 import { useRef } from 'preact/hooks';
 import type { ExecutionView, MachineView, SessionView } from '../../../sim/browser/view.ts';
@@ -6,13 +9,19 @@ import { Life } from './life.tsx';
 import { lookOf } from './looks.ts';
 import { placesOf, sidesOf, type Point, type Stroke } from './places.ts';
 
-/** Of the field: shorter than this it was a click that slipped. */
+/** A drag shorter than this fraction of the diagram is treated as a click. */
 const STROKE_MIN = 0.08;
-/** More slots are told as a number. */
+/** A node with more slots than this shows a count instead of individual slots. */
 const SLOTS_DRAWN_MAX = 4;
-/** More machines than these are small, and of the paths only those of the leader are drawn, and what is cut. */
+/**
+ * With more nodes than this, nodes are drawn small, and only the leader's links and broken links
+ * are drawn.
+ */
 const LARGE_MAX = 7;
-/** Letters of a small one. Names of many machines differ at their end. */
+/**
+ * Maximum label length for a small node. Labels keep the end of the name, because that is where
+ * names usually differ.
+ */
 const NAME_MAX = 6;
 
 export function Field({
@@ -22,7 +31,7 @@ export function Field({
   part,
 }: {
   view: SessionView;
-  /** Position of the machine that is looked at; -1 = none. */
+  /** The index of the selected node, or -1 for none. */
   chosen: number;
   choose: (machine: number) => void;
   part: (sides: readonly (readonly number[])[]) => void;

@@ -1,4 +1,7 @@
-/** What was seen of a history, so that winding back shows any moment at once. Bounded: a long film has fewer pictures a second. */
+/**
+ * Records views of the simulation so that rewinding is instant. Memory is bounded by lowering the
+ * frame rate as the recording grows.
+ */
 import type { SessionView } from '../../../sim/browser/view.ts';
 
 const PICTURES_MAX = 6000;
@@ -9,7 +12,7 @@ export class Film {
   #stepMs = STEP_MS;
   #last: SessionView | undefined;
 
-  /** The newest moment that was played. */
+  /** The latest simulated time reached so far. */
   get endMs(): number {
     return this.#last?.nowMs ?? 0;
   }
@@ -28,7 +31,7 @@ export class Film {
     this.#stepMs *= 2;
   }
 
-  /** The picture of this moment, or the one before it. */
+  /** Returns the latest recorded view at or before `atMs`. */
   at(atMs: number): SessionView | undefined {
     if (atMs >= this.endMs) return this.#last;
     let [low, high] = [0, this.#pictures.length];
@@ -40,7 +43,7 @@ export class Film {
     return this.#pictures[Math.max(0, low - 1)];
   }
 
-  /** From here on it goes differently. */
+  /** Discards the views after `atMs`, where the simulation takes a different course. */
   cut(atMs: number): void {
     this.#pictures = this.#pictures.filter(({ nowMs }) => nowMs <= atMs);
     this.#last = this.#pictures.at(-1);

@@ -1,4 +1,4 @@
-/** What can be done to a machine, each thing with what it means. */
+/** The menu of actions for a simulated node, each with a description. */
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import type { Action } from '../../../sim/browser/story.ts';
 import type { SessionView } from '../../../sim/browser/view.ts';
@@ -16,7 +16,7 @@ export function Hands({
   act,
 }: {
   view: SessionView;
-  /** Its position. */
+  /** The index of the node. */
   machine: number;
   act: (action: Action) => void;
 }) {

@@ -1,4 +1,4 @@
-/** What happened, newest first; each moment can be gone back to. */
+/** The simulator's event list, newest first. Clicking an event's time rewinds to it. */
 import type { Player } from './player.ts';
 
 const SHOWN_MAX = 60;

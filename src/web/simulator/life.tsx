@@ -1,9 +1,14 @@
-/** Messages as small dots on their way: a sign of life, drawn apart from the rest since they change with every picture. */
+/**
+ * Animates messages as dots that travel between nodes. They have their own canvas because they
+ * change on every frame.
+ */
 import { useEffect, useRef } from 'preact/hooks';
 import type { SessionView } from '../../../sim/browser/view.ts';
 import type { Point } from './places.ts';
 
-/** A message takes a fraction of a millisecond; its dot is as quick as an eye can follow. */
+/**
+ * Travel time of a dot. Real messages take less than a millisecond, which would be too fast to see.
+ */
 const FLIGHT_MS = 450;
 const DOTS_MAX = 80;
 const RADIUS = 2;
@@ -12,7 +17,7 @@ interface Dot {
   readonly from: number;
   readonly to: number;
   readonly sinceMs: number;
-  /** It never arrives. */
+  /** Whether the message is dropped by a broken link. */
   readonly isLost: boolean;
 }
 

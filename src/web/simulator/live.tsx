@@ -1,9 +1,12 @@
-/** The simulator as one file that opens from a disk or any web host. */
+/**
+ * The entry point of the standalone simulator, a single HTML file that works from disk or from any
+ * web host.
+ */
 import { render } from 'preact';
 import { startSimulator } from '../simulator.ts';
 import { SimulatorView } from './simulator.tsx';
 
-/** What `save.tsx` put there: the program that simulates, and the story that was played. */
+/** The data embedded by `save.tsx`: the worker script and the scenario to replay. */
 const saved = document.querySelector('#simulator')!.textContent;
 const { program, story } = JSON.parse(saved) as {
   readonly program: string;

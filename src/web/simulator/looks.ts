@@ -1,4 +1,4 @@
-/** How machines are shown, everywhere: a sign, a word, and a class for the colour. */
+/** The symbol, label and CSS class that represent each state of a simulated node. */
 import type { MachineView, SessionView } from '../../../sim/browser/view.ts';
 
 export interface Look {
@@ -28,7 +28,10 @@ export function lookOf({ state, role }: Pick<MachineView, 'state' | 'role'>): Lo
   }
 }
 
-/** Groups of machines that reach each other, both ways, directly or through others; those that are off belong to none. */
+/**
+ * Returns the groups of nodes that are connected by two-way links, directly or indirectly. Nodes
+ * that are off belong to no group.
+ */
 export function islandsOf({ machines, cuts }: Pick<SessionView, 'machines' | 'cuts'>): number[][] {
   const isCut = new Set(cuts.map(([from, to]) => from * machines.length + to));
   const left = new Set(machines.flatMap(({ state }, at) => (state === 'down' ? [] : [at])));
@@ -36,7 +39,7 @@ export function islandsOf({ machines, cuts }: Pick<SessionView, 'machines' | 'cu
   for (const first of left) {
     const island = [first];
     left.delete(first);
-    // The list grows while it is read.
+    // This is a breadth-first search, so `island` grows during the loop.
     for (const from of island)
       for (const to of left) {
         if (isCut.has(from * machines.length + to) || isCut.has(to * machines.length + from))

@@ -1,4 +1,6 @@
-/** The simulator on the page of a node, which knows a real cluster. */
+/**
+ * The Simulator page of the web UI. Unlike the standalone simulator, it can copy the real cluster.
+ */
 import { useMemo } from 'preact/hooks';
 import { query } from '../route.ts';
 import { startSimulator } from '../simulator.ts';
@@ -6,10 +8,10 @@ import { OwnDoor } from './own-door.tsx';
 import { Save } from './save.tsx';
 import { SimulatorView } from './simulator.tsx';
 
-/** Set by the build. */
+/** The URL of the simulator's style sheet, set by the build. */
 declare const SIMULATOR_STYLE: string;
 
-// This part is there when its looks are.
+// Wait for the style sheet, so that the page is never rendered unstyled.
 await new Promise((done) => {
   const sheet = document.createElement('link');
   sheet.rel = 'stylesheet';

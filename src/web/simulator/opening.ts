@@ -1,4 +1,4 @@
-/** From an address, or from what the cluster is like now, to a history that begins. */
+/** Starts a simulation from a URL or from a copy of the real cluster. */
 import type { OwnCluster } from './own-cluster.ts';
 import { packWorks, unpackWorks } from './packed-works.ts';
 import type { Opening, Player } from './player.ts';
@@ -6,7 +6,9 @@ import { addressOf } from './tales.ts';
 
 const OWN = '&own=';
 
-/** @param hash the end of an address; an empty cluster if there is none, or it says nothing that can be played. */
+/**
+ * Opens the scenario in a URL fragment, or an empty cluster if the fragment is empty or invalid.
+ */
 export async function openAddress(player: Player, hash: string): Promise<void> {
   if (!hash.includes('=')) return player.open({ story: addressOf() });
   const at = hash.indexOf(OWN);
@@ -24,7 +26,10 @@ export async function openAddress(player: Player, hash: string): Promise<void> {
   player.refusal.value = `This link cannot be replayed: ${refusal}. Showing an empty cluster instead.`;
 }
 
-/** The end of an address for all that was done; '' when it is too much for one. */
+/**
+ * Returns the URL fragment that replays the simulation, or '' if its workload is too large for a
+ * URL.
+ */
 export function addressFor(address: string, { packed = '', works }: Opening): string {
   if (address === '' || (packed === '' && works !== undefined && Object.keys(works).length > 0))
     return '';

@@ -1,4 +1,7 @@
-/** The cluster that somebody has, with what is left of its runs, as the simulator plays it. Pure. */
+/**
+ * Converts the real cluster and its unfinished runs to a simulator scenario. This file has no side
+ * effects.
+ */
 import type { Step as Simulated, Works } from '../../../sim/browser/works.ts';
 import type { NodeListJson } from '../../io/http/views/cluster.ts';
 import type { RunTableJson } from '../../io/http/views/runs.ts';
@@ -6,34 +9,46 @@ import { RunModel, stateOf } from '../run/run-model.ts';
 import { inOrder, stepsOf, sumOf } from '../run/steps.ts';
 import { amount } from '../ui/format.ts';
 
-/** All machines run in one thread of the browser. */
+/** The node count is limited because all simulated nodes run in one browser thread. */
 const MACHINES_MAX = 25;
 const STEPS_MAX = 2000;
 const SLOTS_MAX = 1024;
 const NAME_LENGTH_MAX = 50;
-/** Of a step that no other like it has told. */
+/** The assumed duration of a module when no similar module has finished. */
 const UNKNOWN_MS = 5000;
-/** Nobody watches for an hour: with longer steps all of them are quicker. */
+/**
+ * If any module takes longer than this, all durations are scaled down so that the simulation stays
+ * watchable.
+ */
 const LONGEST_MS = 20_000;
-/** One of the examples that the simulator has. */
+/** The simulator's built-in example that is submitted when the cluster has no unfinished runs. */
 const SOME_WORK = 'thumbnails';
-/** Long enough to see what runs there, and short enough for it to be still running. */
+/**
+ * Delay before the chosen node fails. It is long enough to see the node's modules and short enough
+ * that they are still running.
+ */
 const KILLED_AFTER_MS = 1000;
-/** What runs now is still running then. */
+/**
+ * Running modules get at least this much time left, so that they are still running when the node
+ * fails.
+ */
 const LEFT_MS_MIN = 2 * KILLED_AFTER_MS;
 
-/** What a story says besides what is done. */
+/** A simulator scenario derived from the real cluster. */
 export interface OwnCluster {
-  /** As in an address. */
+  /** The scenario, encoded as a URL fragment. */
   readonly story: string;
   readonly works: Works;
-  /** What is not as in reality, in sentences. */
+  /** Notes for the user on how the simulation differs from the real cluster. */
   readonly remarks: readonly string[];
 }
 
 type Node = NodeListJson['nodes'][number];
 
-/** @param victim id of the machine that dies; '' = none. @param nowMs by the clock of the nodes. */
+/**
+ * @param victim The ID of the node that fails, or '' for none.
+ * @param nowMs The current time on the cluster's clock.
+ */
 export function ownCluster(
   nodes: readonly Node[],
   tables: readonly RunTableJson[],
@@ -70,7 +85,7 @@ export function ownCluster(
     'seed=1',
     `machines=${machinesText(shown)}`,
     ...(first.length === 0 ? [] : [`first=${first.join(',')}`]),
-    // Somebody has to be there.
+    // At least one node must be up at the start.
     ...(away.length === 0 || away.length === shown.length ? [] : [`away=${away.join(',')}`]),
     ...(deeds.length === 0 ? [] : [`do=${deeds.join(';')}`]),
   ].join('&');
@@ -81,7 +96,7 @@ function isAway({ state }: Node): boolean {
   return state === 'dead' || state === 'suspect';
 }
 
-/** Each has a name of its own here. */
+/** Encodes the nodes for the URL, making their names unique. */
 function machinesText(nodes: readonly Node[]): string {
   const uses = new Map<string, number>();
   return nodes
@@ -107,7 +122,7 @@ function worksOf(
     const steps = stepsLeft(table, nodes, nowMs);
     if (steps.length > room)
       remarks.push(`Simulating ${room} of ${amount(steps.length, 'module')} in ${table.run.name}.`);
-    // Each needs only steps before it.
+    // Truncating the list is safe because modules depend only on earlier entries.
     if (room > 0 && steps.length > 0)
       works[`${table.run.name} #${table.run.shortId}`] = steps.slice(0, room);
     room -= Math.min(room, steps.length);
@@ -134,7 +149,10 @@ function worksOf(
   );
 }
 
-/** What has not ended; all of a run that has. In an order in which each step stands behind those that it needs. */
+/**
+ * Returns the unfinished modules of a run, or all modules if the run has finished, in topological
+ * order.
+ */
 function stepsLeft(table: RunTableJson, nodes: readonly Node[], nowMs: number): Simulated[] {
   const { demands = [], modules } = table;
   const model = new RunModel(table);
@@ -144,7 +162,8 @@ function stepsLeft(table: RunTableJson, nodes: readonly Node[], nowMs: number): 
     isOver || stateOf(model.phases[position]!) !== 'running'
       ? 0
       : Math.max(0, nowMs - model.startedAt[position]!);
-  // Of a step of which none has ended it is only known for how long they have been running.
+  // If no module of a step has finished, estimate its duration from how long its modules have been
+  // running.
   const typicalMs = list.map(
     (step) =>
       sumOf(step, model).typicalMs ||
@@ -173,7 +192,7 @@ function stepsLeft(table: RunTableJson, nodes: readonly Node[], nowMs: number): 
   const items = model.names.map((): number[] => []);
   for (const [position, of] of model.itemOf.entries()) if (of !== -1) items[of]!.push(position);
   const steps: Simulated[] = [];
-  /** Where it stands in `steps`; -1 = it is done. */
+  /** Maps a module's position to its index in `steps`, or to -1 if it has finished. */
   const places = new Map<number, number>();
   const add = (position: number, step: Omit<Simulated, 'name'>): void => {
     places.set(position, steps.length);
@@ -188,7 +207,8 @@ function stepsLeft(table: RunTableJson, nodes: readonly Node[], nowMs: number): 
     const left = (own.length === 0 ? [position] : own).filter(isLeft);
     for (const one of left) add(one, { needs, durationMs, ...demandsOf(one), ...runningOf(one) });
     if (left.length === 0) places.set(position, -1);
-    // What needs a module with items needs all of them: it stands behind them and takes no time.
+    // Add the `foreach` module as a zero-length step that depends on its items, so that its
+    // dependents wait for all of them.
     else if (own.length > 0)
       add(position, { needs: left.map((item) => places.get(item)!), durationMs: 0 });
   }

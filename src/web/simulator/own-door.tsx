@@ -1,4 +1,4 @@
-/** The third door: the runs and machines of the cluster whose page this is. */
+/** The "My cluster" menu, which starts a simulation from the real cluster's nodes and runs. */
 import { useEffect, useRef } from 'preact/hooks';
 import { get, nodeNow } from '../api/api.ts';
 import { nodes, runs } from '../api/cluster.ts';

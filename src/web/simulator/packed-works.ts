@@ -1,14 +1,20 @@
-/** Work of one's own as a part of an address, so that whoever opens it elsewhere sees the same. */
+/**
+ * Compresses a custom workload into a URL fragment, so that a shared link replays the same
+ * simulation.
+ */
 import type { Step, Works } from '../../../sim/browser/works.ts';
 
-/** Of text that came from anywhere: a few thousand steps have less. */
+/**
+ * Limit on the decompressed size, because the URL is untrusted. A few thousand modules fit well
+ * within it.
+ */
 const UNPACKED_BYTES_MAX = 2_000_000;
-/** Longer addresses are cut by the programs that people send them with. */
+/** Longer URLs get truncated by the apps that people share them with. */
 const PACKED_LENGTH_MAX = 12_000;
 const DURATION_MS_MAX = 3_600_000;
 const MACHINES_MAX = 25;
 
-/** A step as a list, which is half the size. */
+/** A step encoded as a tuple, which is half the size of an object. */
 type Row = readonly [
   name: string,
   needs: readonly number[],
@@ -16,7 +22,9 @@ type Row = readonly [
   rest?: Omit<Step, 'name' | 'needs' | 'durationMs'>,
 ];
 
-/** @returns '' for none, undefined when it is too much for an address. */
+/**
+ * Encodes workloads for a URL. Returns '' if there are none, or undefined if they are too large.
+ */
 export async function packWorks(works: Works): Promise<string | undefined> {
   if (Object.keys(works).length === 0) return '';
   const rows = Object.entries(works).map(([name, steps]) => [
@@ -36,7 +44,10 @@ export async function packWorks(works: Works): Promise<string | undefined> {
     .replaceAll('=', '');
 }
 
-/** @throws Error in words when it is none of `packWorks`. */
+/**
+ * Decodes the output of `packWorks`.
+ * @throws Error with a user-facing message if the text is invalid.
+ */
 export async function unpackWorks(text: string): Promise<Works> {
   const rows: unknown = await read(text).catch(() => undefined);
   if (!Array.isArray(rows)) throw new Error('the workload in the URL is damaged');

@@ -1,4 +1,4 @@
-/** Parts the network without a line that has to be drawn. */
+/** A form for partitioning the network, as an alternative to drawing a line. */
 import { useSignal } from '@preact/signals';
 import { useRef } from 'preact/hooks';
 import type { Action } from '../../../sim/browser/story.ts';

@@ -1,16 +1,22 @@
-/** Where machines stand on the field, and what a line through it parts. Lengths are shares of the field's width and height. */
+/**
+ * Positions nodes in the cluster diagram and finds the two sides of a drawn line. Coordinates are
+ * fractions of the diagram's width and height.
+ */
 
 export interface Point {
   readonly x: number;
   readonly y: number;
 }
 
-/** More than these stand in two rings by turns, and an odd one between them. */
+/**
+ * With more nodes than this, nodes alternate between two rings. If the count is odd, the last node
+ * lies between the rings.
+ */
 const RING_MAX = 12;
 const RINGS = [0.5, 0.29];
 const BETWEEN = 0.4;
 
-/** In a ring, the first one on top: no path between two lies upon another. */
+/** Places nodes on a ring, starting at the top, so that no two links coincide. */
 export function placesOf(count: number): Point[] {
   if (count === 1) return [{ x: 0.5, y: 0.5 }];
   return Array.from({ length: count }, (_, at) => {
@@ -26,7 +32,10 @@ export interface Stroke {
   readonly to: Point;
 }
 
-/** The sides of a line that goes on beyond both ends of the stroke. @returns none when all stand on one side. */
+/**
+ * Splits the nodes by the infinite line through the stroke. Returns undefined if all nodes are on
+ * one side.
+ */
 export function sidesOf(
   places: readonly Point[],
   { from, to }: Stroke,

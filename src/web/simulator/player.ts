@@ -1,6 +1,6 @@
 /**
- * Time on the page: plays a history as fast as wished, looks back at what was seen, and goes on differently from there. Whoever
- * draws calls `tick`; the simulator is asked for one thing at a time.
+ * Controls playback of a simulation: changing speed, rewinding, and branching from an earlier time.
+ * The view calls `tick` on each frame. Requests go to the simulator one at a time.
  */
 import { signal } from '@preact/signals';
 import type { Action } from '../../../sim/browser/story.ts';
@@ -9,35 +9,44 @@ import type { Works } from '../../../sim/browser/works.ts';
 import type { Simulator } from './engine.ts';
 import { Film } from './film.ts';
 
-/** Times as fast as a clock on the wall. */
+/** Playback speeds, as multiples of real time. */
 export const speeds = [0.05, 0.1, 0.25, 0.5, 1, 2, 5, 10, 20] as const;
-/** After a pause of the browser the history does not jump. */
+/**
+ * Maximum real time counted for one tick, so that the simulation does not jump after the browser
+ * was paused.
+ */
 const STEP_REAL_MS_MAX = 100;
 const HAPPENED_MAX = 2000;
-/** For the simulator to get as far as it should before a picture: on a slow machine time goes slower instead. */
+/**
+ * The simulator's real-time budget per frame. On a slow computer, playback slows down instead of
+ * dropping frames.
+ */
 const PICTURE_MS_MAX = 40;
 
-/** Where a history begins. */
+/** The starting point of a simulation. */
 export interface Opening {
-  /** As in an address. */
+  /** The scenario, encoded as a URL fragment. */
   readonly story: string;
-  /** What may be submitted besides the examples, by name. */
+  /** Workloads that can be submitted in addition to the built-in examples, by name. */
   readonly works?: Works;
-  /** The same as a part of an address; undefined when it is too much for one. @default '' */
+  /**
+   * `works` encoded for a URL, or undefined if it is too large.
+   * @default ''
+   */
   readonly packed?: string | undefined;
-  /** What is not as in reality, in sentences. */
+  /** Notes for the user on how the simulation differs from the real cluster. */
   readonly remarks?: readonly string[];
 }
 
 export class Player {
-  /** The moment that is shown. */
+  /** The view of the cluster at the current playback time. */
   readonly view = signal<SessionView | undefined>(undefined);
   readonly isPlaying = signal(false);
   readonly speed = signal(1);
-  /** All that was told up to the newest moment, oldest first. */
+  /** The events up to the latest simulated time, oldest first. */
   readonly happened = signal<readonly HappeningView[]>([]);
   readonly opening = signal<Opening>({ story: '' });
-  /** Why something could not be done, in words. */
+  /** The error message of the last failed request, or '' if there is none. */
   readonly refusal = signal('');
   readonly #simulator: Simulator;
   #film = new Film();
@@ -50,7 +59,7 @@ export class Player {
     this.#simulator = simulator;
   }
 
-  /** The newest moment that was played. */
+  /** The latest simulated time reached so far. */
   get endMs(): number {
     return this.#film.endMs;
   }
@@ -67,7 +76,10 @@ export class Player {
     });
   }
 
-  /** @param nowMs of the wall; called once a frame. */
+  /**
+   * Advances playback. Call it once per frame.
+   * @param nowMs The real time.
+   */
   tick(nowMs: number): void {
     if (this.#asked > 0) return;
     const passedMs = Math.min(STEP_REAL_MS_MAX, nowMs - this.#tickedAt);
@@ -79,7 +91,7 @@ export class Player {
     else if (missingMs > 0) void this.#inTurn(() => this.#advance(missingMs, PICTURE_MS_MAX));
   }
 
-  /** Back to what was seen, or on to what comes. */
+  /** Seeks to a time, by rewinding the recording or by simulating ahead. */
   async goTo(atMs: number): Promise<void> {
     await this.#inTurn(async () => {
       if (atMs > this.endMs) return this.#advance(Math.round(atMs) - this.endMs);
@@ -88,7 +100,10 @@ export class Player {
     });
   }
 
-  /** Does something at the moment that is shown. What came after it is forgotten. */
+  /**
+   * Applies an action at the current playback time and discards everything recorded after that
+   * time.
+   */
   async act(action: Action): Promise<void> {
     this.refusal.value = '';
     await this.#inTurn(async () => {
@@ -114,7 +129,8 @@ export class Player {
 
   #played(view: SessionView): void {
     this.#film.add(view);
-    // What is more than whole milliseconds is kept for the next step.
+    // Keep the fraction of a millisecond in `#atMs` for the next tick, unless the simulator stopped
+    // at a different time.
     if (Math.floor(this.#atMs) !== view.nowMs) this.#atMs = view.nowMs;
     this.view.value = view;
     if (view.happened.length > 0)
@@ -122,7 +138,10 @@ export class Player {
     if (view.violation !== undefined) this.isPlaying.value = false;
   }
 
-  /** The simulator answers in the order in which it is asked; so what belongs together is asked together. */
+  /**
+   * Runs jobs one at a time, so that the requests of one job are not interleaved with those of
+   * another.
+   */
   #inTurn(job: () => Promise<void>): Promise<void> {
     this.#asked += 1;
     const done = this.#queue.then(async () => {

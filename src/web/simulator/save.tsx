@@ -1,7 +1,10 @@
-/** The simulator as one file, with the story that is played: for those without Skein, and for any web host. */
+/**
+ * Saves the simulator and the current scenario as one HTML file, which works without Skein and on
+ * any web host.
+ */
 import { useSignal } from '@preact/signals';
 
-/** Addresses that the build knows: the program that simulates, and the page that it is put into. */
+/** The URLs of the worker script and of the HTML template that embeds it, set by the build. */
 declare const SIMULATOR_PROGRAM: string;
 declare const LIVE_PAGE: string;
 
@@ -43,7 +46,10 @@ async function textOf(address: string): Promise<string> {
   return response.text();
 }
 
-/** Inside a script element, where nothing may end it or begin a comment. */
+/**
+ * Embeds the data in the template's script element. `<` is escaped so that the data cannot close
+ * the element or open a comment.
+ */
 function filled(page: string, saved: { readonly program: string; readonly story: string }): string {
   return page.replace('{{simulator}}', () => JSON.stringify(saved).replaceAll('<', '\\u003c'));
 }

@@ -1,11 +1,11 @@
-/** A link to all that was done, which has the same history wherever it is opened. */
+/** A button that copies a link which replays the current simulation exactly. */
 import { useSignal } from '@preact/signals';
 
 export function Share({ address }: { address: string }) {
   const copied = useSignal<'' | 'yes' | 'by hand'>('');
   if (address === '') return null;
   const copy = (): void => {
-    // Without TLS browsers keep the clipboard to themselves, but for the machine's own address.
+    // The Clipboard API is available only over HTTPS or on localhost.
     const writing = (navigator.clipboard as Clipboard | undefined)?.writeText(location.href);
     void (writing ?? Promise.reject(new Error('no clipboard'))).then(
       () => (copied.value = 'yes'),

@@ -1,4 +1,7 @@
-/** A cluster to break by hand: the program that runs on real machines, on made-up ones in this tab. */
+/**
+ * The interactive simulator, which runs the real node code on simulated nodes and lets the user
+ * inject faults.
+ */
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
@@ -17,7 +20,7 @@ import { ideasFor, tellingOf } from './telling.ts';
 import { TimeBar } from './time-bar.tsx';
 import { Work } from './work.tsx';
 
-/** Thirty pictures a second are enough for what moves here, and leave a laptop cool. */
+/** Limits drawing to about 30 frames per second, which is smooth enough and saves CPU. */
 const FRAME_MS_MIN = 25;
 
 export function SimulatorView({
@@ -26,9 +29,11 @@ export function SimulatorView({
   door,
 }: {
   start: () => Simulator;
-  /** The door opens something by itself; what the address says is not played. */
+  /**
+   * If true, the scenario in the URL is not opened, because the `door` component opens one itself.
+   */
   isLeftToDoor?: boolean;
-  /** To the runs and machines of the cluster whose page this is. */
+  /** Renders extra controls, such as the menu that copies the real cluster. */
   door?: (player: Player) => ComponentChildren;
 }) {
   const player = useMemo(() => new Player(start()), []);
@@ -131,7 +136,7 @@ function Play({ player, view }: { player: Player; view: SessionView }) {
   const stage = useRef<HTMLElement>(null);
   const close = (): void => {
     if (chosen.value === -1) return;
-    // Where the keyboard was before.
+    // Return the keyboard focus to the node whose menu is closing.
     stage.current!.querySelector<HTMLElement>('.machine[aria-expanded=true]')?.focus();
     chosen.value = -1;
   };

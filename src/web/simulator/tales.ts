@@ -1,16 +1,19 @@
-/** Where somebody can begin: an empty cluster, or a story that is worth seeing. All are ends of an address. */
+/** The simulator's built-in scenarios, each encoded as a URL fragment. */
 
 export interface Tale {
   readonly name: string;
   readonly text: string;
-  /** What is done, as it stands in an address. */
+  /** The scenario's actions, in the format of the URL's `do` parameter. */
   readonly deeds: string;
 }
 
 const MACHINES = ['anser', 'branta', 'chen', 'dafila', 'eider'];
 const SLOTS = 4;
 
-/** The same machines and the same chance each time: what differs is what is done. */
+/**
+ * Returns the URL fragment for a list of actions. Every scenario uses the same nodes and random
+ * seed.
+ */
 export function addressOf(deeds = ''): string {
   const machines = MACHINES.map((name) => `${name}:${SLOTS}`).join(',');
   return `seed=1&machines=${machines}${deeds === '' ? '' : `&do=${deeds}`}`;

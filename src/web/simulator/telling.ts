@@ -1,4 +1,6 @@
-/** What somebody sees, in words that need no others: how it stands, why, and what could be tried next. */
+/**
+ * Describes the simulated cluster's status to the user, explains it, and suggests what to try next.
+ */
 import type { Action } from '../../../sim/browser/story.ts';
 import type { SessionView } from '../../../sim/browser/view.ts';
 import { amount } from '../ui/format.ts';
@@ -58,7 +60,7 @@ export interface Idea {
   readonly action: Action;
 }
 
-/** What is worth a try, in the order in which one learns most. */
+/** Returns suggested actions, most instructive first. */
 export function ideasFor(view: SessionView): Idea[] {
   const { machines, leader, cuts } = view;
   const down = machines.flatMap(({ state }, at) => (state === 'down' ? [at] : []));

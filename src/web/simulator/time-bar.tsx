@@ -1,8 +1,8 @@
-/** Time under one's thumb: play, slower, faster, back to any moment. */
+/** The simulator's playback controls: play, pause, speed and a seek bar. */
 import { duration } from '../ui/format.ts';
 import { speeds, type Player } from './player.ts';
 
-/** An empty bar is not shorter than this. */
+/** The seek bar always covers at least this much simulated time. */
 const LENGTH_MS_MIN = 20_000;
 
 const marked: ReadonlySet<string> = new Set(['fault', 'heal', 'leader']);

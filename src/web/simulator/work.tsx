@@ -1,4 +1,4 @@
-/** The runs of the simulated cluster, and how far they are. */
+/** Lists the runs of the simulated cluster with their progress, and has buttons to submit more. */
 import type { Action } from '../../../sim/browser/story.ts';
 import type { RunView, SessionView } from '../../../sim/browser/view.ts';
 import { Bar, Badge } from '../ui/components.tsx';
@@ -23,7 +23,7 @@ export function Work({
   act,
 }: {
   view: SessionView;
-  /** Names of work that the examples do not have. */
+  /** The names of custom workloads, in addition to the built-in examples. */
   own: readonly string[];
   act: (action: Action) => void;
 }) {

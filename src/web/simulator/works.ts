@@ -1,4 +1,4 @@
-/** What may be given to the cluster: names that the simulator knows, as people read them. */
+/** The simulator's built-in example workloads, with their button labels. */
 export const works = [
   { work: 'thumbnails', text: 'Resize 12 images' },
   { work: 'film', text: 'Encode a film' },

@@ -1,7 +1,10 @@
-/** What pictures are painted with. */
+/** Types and colours shared by the canvas charts. */
 import type { State } from '../run/run-model.ts';
 
-/** What pictures use of a browser's canvas: so much that they can be painted without one, too. */
+/**
+ * The subset of the 2D canvas API that the charts use. It is small so that tests can paint without
+ * a browser.
+ */
 export interface Pen {
   fillStyle: unknown;
   strokeStyle: unknown;
@@ -21,11 +24,14 @@ export interface Pen {
 export interface Canvas {
   readonly draw: Pen;
   readonly width: number;
-  /** Colour of the style sheet, by its name. */
+  /** Returns the value of a colour variable from the style sheet. */
   readonly colour: (name: string) => string;
 }
 
-/** Only what needs somebody is painted with all of its colour: one failure among ten thousand is seen at once. */
+/**
+ * The colour and opacity of each state. Only failures are fully opaque, so that one stands out
+ * among ten thousand modules.
+ */
 export const paints: Readonly<Record<State, readonly [colour: string, strength: number]>> = {
   failed: ['bad', 1],
   running: ['accent', 0.9],

@@ -1,4 +1,4 @@
-/** Small parts that all views are made of. */
+/** Small components shared by all views. */
 import type { ComponentChildren } from 'preact';
 import type { RunSummaryJson } from '../../io/http/views/runs.ts';
 import { useAnswer } from '../api/use-query.ts';
@@ -25,7 +25,7 @@ export function Link({
   );
 }
 
-/** State = sign, word and colour. */
+/** Shows a state as a symbol, a label and a colour. */
 export function Badge({ state, count }: { state: keyof typeof stateSigns; count?: number }) {
   const [sign, word] = stateSigns[state];
   return (
@@ -36,13 +36,16 @@ export function Badge({ state, count }: { state: keyof typeof stateSigns; count?
   );
 }
 
-/** Why a run did not succeed, or for which other one it waits, which is no fault. */
+/**
+ * Shows why a run did not succeed, or which run it is waiting for. Waiting is not styled as an
+ * error.
+ */
 export function Reason({ run: { reason, concurrency } }: { run: RunSummaryJson }) {
   const waits = (concurrency?.waitsFor ?? '') !== '';
   return reason === '' ? null : <p class={waits ? 'soft' : 'reason'}>{reason}</p>;
 }
 
-/** How long a run that is under way still takes, where the leader can tell. */
+/** Shows the estimated time left for a run in progress, if the leader has an estimate. */
 export function Left({ run }: { run: string }) {
   return <>{leftText(useAnswer('progress', [run], LEFT_EVERY_MS)?.etaMs ?? null)}</>;
 }
@@ -64,7 +67,7 @@ export function countsOf({ modules }: RunSummaryJson): Record<State, number> {
   };
 }
 
-/** How much is done, by state. */
+/** A progress bar with one segment per module state. */
 export function Bar({ counts }: { counts: Readonly<Record<State, number>> }) {
   const shown = sharesOf(counts);
   const total = shown.reduce((sum, { state }) => sum + counts[state], 0);
@@ -84,12 +87,12 @@ export function Bar({ counts }: { counts: Readonly<Record<State, number>> }) {
   );
 }
 
-/** Text of the node, in which what stands between backquotes is code. */
+/** Renders a message from the node, formatting text between backticks as code. */
 export function Worded({ text }: { text: string }) {
   return (
     <>
       {text.split('`').map((part, at) =>
-        // Every second part stands between two of them.
+        // Parts at odd indexes were between backticks.
         at % 2 === 1 ? <code key={at}>{part}</code> : part,
       )}
     </>

@@ -1,4 +1,7 @@
-/** Copies what an element says. Without TLS browsers offer no clipboard but in this old way, which also leaves the text marked. */
+/**
+ * Copies an element's text and leaves it selected. It uses `execCommand` because the Clipboard API
+ * is unavailable without HTTPS.
+ */
 export function copyText(element: HTMLElement): boolean {
   getSelection()?.selectAllChildren(element);
   return document.execCommand('copy');

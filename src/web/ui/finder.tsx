@@ -1,4 +1,7 @@
-/** Anything by its name: views, runs, modules of the run that is open, machines. And the keys of the page. */
+/**
+ * The global search dialog for pages, runs, nodes and the open run's modules, and the keyboard
+ * shortcuts dialog.
+ */
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
@@ -23,7 +26,7 @@ export function Overlay() {
   return overlay.value === 'keys' ? <Keys /> : <Finder />;
 }
 
-/** What lies over the page, and takes the keyboard until it is closed. */
+/** A modal dialog, which keeps the keyboard focus until it is closed. */
 function Dialog({ label, children }: { label: string; children: ComponentChildren }) {
   const dialog = useRef<HTMLDialogElement>(null);
   useEffect(() => dialog.current!.showModal(), []);
@@ -34,7 +37,7 @@ function Dialog({ label, children }: { label: string; children: ComponentChildre
       aria-label={label}
       onClose={() => (overlay.value = '')}
       onClick={(event) => {
-        // Beside it, which is the dialog itself to the browser.
+        // A click on the backdrop has the dialog itself as its target.
         if (event.target === event.currentTarget) event.currentTarget.close();
       }}
     >
@@ -66,7 +69,7 @@ function Finder() {
       <input
         type="search"
         role="combobox"
-        // Not the browser's own list.
+        // Suggestions come from the list below, not from a native datalist.
         list={undefined}
         aria-label="Search runs, modules, nodes and pages by name"
         aria-expanded
@@ -98,7 +101,7 @@ function Finder() {
   );
 }
 
-/** Of a cluster with thousands of runs only the node knows all names. */
+/** Searches runs on the node, because the browser holds only the most recent ones. */
 function useRuns(text: string): readonly RunSummaryJson[] {
   const found = useSignal<readonly RunSummaryJson[]>([]);
   useEffect(() => {

@@ -1,8 +1,8 @@
-/** How the page says things: times, sizes, states. */
+/** Formats durations, sizes, counts and states for display. */
 import type { RunSummaryJson } from '../../io/http/views/runs.ts';
 import type { State } from '../run/run-model.ts';
 
-/** State is always a sign, a word and a colour. */
+/** The symbol and label of each state, so that no state is conveyed by colour alone. */
 export const stateSigns: Readonly<Record<State | 'paused', readonly [sign: string, word: string]>> =
   {
     failed: ['✗', 'failed'],
@@ -15,7 +15,9 @@ export const stateSigns: Readonly<Record<State | 'paused', readonly [sign: strin
     paused: ['⏸', 'paused'],
   };
 
-/** `850 ms`, `4.2 s`, `3 min 20 s`, `2 h 5 min`, `3 d 4 h`. */
+/**
+ * Formats a duration with at most two units, such as `850 ms`, `4.2 s`, `3 min 20 s` or `3 d 4 h`.
+ */
 export function duration(ms: number): string {
   if (ms < 1000) return `${Math.max(0, Math.round(ms))} ms`;
   if (ms < 59_950) return `${(ms / 1000).toFixed(1).replace('.0', '')} s`;
@@ -34,7 +36,7 @@ export function duration(ms: number): string {
     .join(' ');
 }
 
-/** `12 s ago`, and the date when that is more than a day. */
+/** Formats a past time as `12 s ago`, or as a date if it is more than a day old. */
 export function ago(at: string | null, now: number): string {
   const ms = now - Date.parse(at ?? '');
   if (Number.isNaN(ms)) return '';
@@ -44,7 +46,10 @@ export function ago(at: string | null, now: number): string {
     : new Date(at!).toLocaleString();
 }
 
-/** For how long a run has been under way; or how long it took, and how long ago that was. */
+/**
+ * Formats how long a run has been in progress or, for a finished run, its duration and when it
+ * finished.
+ */
 export function lengthOf(
   { submittedAt, finishedAt }: Pick<RunSummaryJson, 'submittedAt' | 'finishedAt'>,
   now: number,
@@ -56,7 +61,10 @@ export function lengthOf(
     : `in ${duration(took)} · ${ago(finishedAt, now)}`;
 }
 
-/** `, about 6 min left`; '' when nobody knows. An estimate is said in one unit. */
+/**
+ * Formats an estimate such as `, about 6 min left`, rounded to seconds or minutes. Returns '' if
+ * there is no estimate.
+ */
 export function leftText(ms: number | null): string {
   if (ms === null || ms < 1000) return '';
   const unit = ms < 90_000 ? 1000 : 60_000;
@@ -73,7 +81,10 @@ export function bytes(count: number): string {
   return `${power === 0 || amount >= 100 ? Math.round(amount) : amount.toFixed(1)} ${units[power]}`;
 }
 
-/** `1,234,567`. The browser's own way takes a tenth of a second before it says the first number. */
+/**
+ * Formats a number as `1,234,567`. The browser's locale formatting is avoided because its first
+ * call takes about 100 ms.
+ */
 export function grouped(count: number): string {
   return String(count).replaceAll(/\B(?=(?:\d{3})+$)/g, ',');
 }
@@ -82,7 +93,10 @@ export function amount(count: number, one: string, many = `${one}s`): string {
   return `${grouped(count)} ${count === 1 ? one : many}`;
 }
 
-/** `if always() · may fail`; '' for a module that says neither. */
+/**
+ * Formats a module's condition and failure policy, such as `if always() · allowed to fail`. Returns
+ * '' if neither is set.
+ */
 export function termsText(
   terms: { readonly if?: string; readonly continueOnError?: boolean } = {},
 ): string {

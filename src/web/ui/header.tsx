@@ -1,4 +1,4 @@
-/** The line on top of every view: whether the cluster is well, or what it lacks. */
+/** The header of every page, with the cluster's health and the navigation bar. */
 import type { StatusJson } from '../../io/http/views/cluster.ts';
 import { isSilent, nodes, now, silentSince, status } from '../api/cluster.ts';
 import { overlay } from './keys.ts';
@@ -6,7 +6,9 @@ import { pages } from '../pages.ts';
 import { Link } from './components.tsx';
 import { amount, duration } from './format.ts';
 
-/** Without a majority for longer than this, it is not an election. */
+/**
+ * A missing quorum is reported as an election for this long, and as a loss of quorum afterwards.
+ */
 const ELECTION_MS = 3000;
 
 export function Top() {

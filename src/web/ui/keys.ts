@@ -1,7 +1,7 @@
-/** Keys that work on every view. */
+/** Keyboard shortcuts that work on every page. */
 import { signal } from '@preact/signals';
 
-/** What lies over the page: the search for anything by name, the list of keys, or nothing. */
+/** The open dialog: search, keyboard shortcuts, or '' for none. */
 export const overlay = signal<'find' | 'keys' | ''>('');
 
 addEventListener('keydown', (event) => {
@@ -12,7 +12,7 @@ addEventListener('keydown', (event) => {
   overlay.value = wanted;
 });
 
-/** Both are letters where something is written. */
+/** Whether the target is a form field, where `/` and `?` are ordinary characters. */
 function isTyping(target: EventTarget | null): boolean {
   return target instanceof Element && target.matches('input, textarea, select, [contenteditable]');
 }

@@ -1,9 +1,12 @@
-/** Parts of the program that are loaded when they are needed. */
+/** Lazy loading of code chunks. */
 import { signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect } from 'preact/hooks';
 
-/** @param load the part. @returns a component that passes it on as soon as it is there. */
+/**
+ * Returns a component that calls `load` when it is first mounted and passes the loaded chunk to its
+ * child function.
+ */
 export function late<Part>(
   load: () => Promise<Part>,
 ): (props: { readonly children: (part: Part) => ComponentChildren }) => ComponentChildren {

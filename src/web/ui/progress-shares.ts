@@ -1,7 +1,7 @@
-/** The parts of a bar of progress. */
+/** Computes the segments of a progress bar. */
 import type { State } from '../run/run-model.ts';
 
-/** What is over, what is under way, what is to come: the bar fills from the left. */
+/** Finished states come first, then running, then pending, so that the bar fills from the left. */
 const order: readonly State[] = [
   'done',
   'failed',
@@ -11,7 +11,7 @@ const order: readonly State[] = [
   'ready',
   'waiting',
 ];
-/** Of a hundred: one failure among two thousand modules is seen, too. */
+/** Minimum segment width in percent, so that one failure among thousands of modules is visible. */
 const WIDTH_MIN = 1;
 
 export interface Share {
@@ -20,7 +20,7 @@ export interface Share {
   readonly width: number;
 }
 
-/** Together they are a hundred wide. */
+/** Returns one segment for each state that has modules. The widths add up to 100. */
 export function sharesOf(counts: Readonly<Record<State, number>>): Share[] {
   const shown = order.filter((state) => counts[state] > 0);
   const total = shown.reduce((sum, state) => sum + counts[state], 0);

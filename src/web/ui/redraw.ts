@@ -1,10 +1,11 @@
 /**
- * Draws what changes all the time as often as it can be seen, and no more often than leaves the page time for whoever uses it.
- * By timers: browsers hold back frames, but not these, while another tab is in front, whose title goes on.
+ * Throttles redraws to at most one per frame, and leaves idle time between them so that the page
+ * stays responsive. It uses timers because browsers suspend animation frames in background tabs,
+ * whose titles must still update.
  */
 
 const FRAME_MS = 16;
-/** Between two drawings lie so many times as long as one takes. */
+/** The pause after a redraw is this many times as long as the redraw took. */
 const REST_SHARE = 3;
 
 export class Pace {
@@ -16,7 +17,7 @@ export class Pace {
     this.#draw = draw;
   }
 
-  /** Soon, once for all who ask until then. */
+  /** Schedules one redraw; further calls are coalesced. */
   ask(): void {
     if (this.#state === 'drawing') this.#state = 'asked again';
     if (this.#state !== 'idle') return;
@@ -28,7 +29,7 @@ export class Pace {
     this.#state = 'drawing';
     const began = performance.now();
     this.#draw();
-    // Components draw themselves before the next task begins.
+    // Components render before the next task starts, so this timer measures the whole redraw.
     this.#timer = setTimeout(() => {
       const rest = REST_SHARE * (performance.now() - began);
       this.#timer = setTimeout(() => this.#rested(), rest);

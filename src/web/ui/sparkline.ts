@@ -1,13 +1,20 @@
-/** Samples of some minutes as a line. Pure, so that it is tested without a browser. */
+/**
+ * Computes sparklines from samples. This file does not use the DOM, so it can be tested without a
+ * browser.
+ */
 
-/** @param shares from 0 to 1; null = no sample, and so a gap. @returns the path in a box as wide as there are steps, 1 high. */
+/**
+ * Returns an SVG path in a box that is 1 unit high and has 1 unit between samples.
+ * @param shares Values from 0 to 1. A null is a missing sample and leaves a gap.
+ */
 export function linePath(shares: readonly (number | null)[]): string {
   return shares
     .flatMap((share, at) => {
       if (share === null) return [];
       const y = 1 - Math.min(1, Math.max(0, share));
       const isBegun = (shares[at - 1] ?? null) !== null;
-      // A single sample is seen as a point: a line to itself, with round ends.
+      // Start each segment with a zero-length line, which round line caps draw as a dot if the
+      // sample is isolated.
       return [`${isBegun ? 'L' : `M${at} ${rounded(y)}L`}${at} ${rounded(y)}`];
     })
     .join('');
@@ -17,7 +24,7 @@ function rounded(value: number): number {
   return Math.round(value * 1000) / 1000;
 }
 
-/** `12 to 48 %` */
+/** Formats the range of the samples, such as `12 to 48 %`. */
 export function rangeOf(shares: readonly (number | null)[]): string {
   const known = shares.filter((share) => share !== null);
   if (known.length === 0) return '';

@@ -1,4 +1,4 @@
-/** A table of a hundred thousand rows, of which those in view are there. */
+/** A virtualised table that renders only the visible rows, so it can hold a hundred thousand. */
 import { signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
@@ -15,13 +15,16 @@ export function LongList({
   children,
 }: {
   label: string;
-  /** Names of the columns, for whoever hears the table. */
+  /** Column names for screen readers. */
   columns: readonly string[];
   count: number;
   class?: string;
-  /** Told the last row in view. */
+  /** Called with the index just past the last rendered row. */
   seen?: (last: number) => void;
-  /** The row at a position: a `tr` with that as its key, and `aria-rowindex` one more than `index`. */
+  /**
+   * Renders the row at `index` as a keyed `tr`. Its `aria-rowindex` must be `index + 2`, because
+   * the header is row 1.
+   */
   children: (index: number) => ComponentChildren;
 }) {
   const frame = useRef<HTMLDivElement>(null);

@@ -1,4 +1,7 @@
-/** Goal: what somebody has is what is simulated, and a link to it shows the same elsewhere. */
+/**
+ * Tests that the simulation matches the real cluster, and that its workload survives being shared
+ * as a link.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { decodeStory } from '../../../sim/browser/address.ts';
@@ -32,7 +35,7 @@ const film: readonly TestModule[] = [
   { name: 'join', needs: ['encode'] },
 ];
 
-/** Four seconds after the submission. */
+/** The current time in these tests is four seconds after the submission. */
 const nowMs = submittedAt + 4000;
 
 test('what is done is left out, the rest takes as long as its like took', () => {

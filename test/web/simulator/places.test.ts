@@ -1,4 +1,4 @@
-/** A line through the field parts those on its sides, however far it is drawn. */
+/** Tests that a drawn line of any length partitions the nodes on its two sides. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { placesOf, sidesOf } from '../../../src/web/simulator/places.ts';

@@ -1,4 +1,4 @@
-/** Goal: any moment can be seen again, and from any moment it can go on differently. */
+/** Tests that playback can rewind to any time and branch from there. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { decodeStory } from '../../../sim/browser/address.ts';
@@ -9,7 +9,7 @@ import { addressOf } from '../../../src/web/simulator/tales.ts';
 
 const FRAME_MS = 16;
 
-/** Without a thread of its own, as the worker answers. */
+/** Returns an in-process simulator that responds like the web worker. */
 function simulator(): Simulator {
   let session: Session | undefined;
   return {
@@ -37,7 +37,7 @@ async function opened(deeds = ''): Promise<Player> {
   return player;
 }
 
-/** As frames of a browser, each with time for the simulator to answer. */
+/** Simulates browser frames, letting the simulator respond after each one. */
 async function watch(player: Player, realMs: number, fromMs = 0): Promise<number> {
   for (let nowMs = fromMs + FRAME_MS; nowMs <= fromMs + realMs; nowMs += FRAME_MS) {
     player.tick(nowMs);

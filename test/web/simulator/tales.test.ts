@@ -1,4 +1,4 @@
-/** Goal: each story on the page is true: what it says happens, and its work is done. */
+/** Tests that each built-in scenario behaves as its description says, and that its run succeeds. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { decodeStory } from '../../../sim/browser/address.ts';
@@ -11,7 +11,7 @@ const LOOK_MS = 100;
 const END_MS = 60_000;
 
 interface Seen {
-  /** Every tenth of a second. */
+  /** One view per 100 ms of simulated time. */
   readonly views: readonly SessionView[];
   readonly told: string;
 }

@@ -1,4 +1,4 @@
-/** Runs for tests of the page, said in a few words. */
+/** Builds runs for web UI tests from short descriptions. */
 import type { RunTableJson } from '../../../src/io/http/views/runs.ts';
 import { RunModel, type Phase } from '../../../src/web/run/run-model.ts';
 
@@ -7,17 +7,17 @@ export const submittedAt = Date.parse('2026-03-01T12:00:00.000Z');
 export interface TestModule {
   readonly name: string;
   readonly needs?: readonly string[];
-  /** The module with `foreach` that it is an item of. */
+  /** The name of the `foreach` module that this item belongs to. */
   readonly itemOf?: string;
   readonly phase?: Phase;
   readonly node?: string;
-  /** Ms after the run was submitted. */
+  /** The start time, in ms after the run was submitted. */
   readonly from?: number;
   readonly to?: number;
-  /** Of that time it fetched files. */
+  /** The part of the time between `from` and `to` that was spent fetching files. */
   readonly fetchedMs?: number;
   readonly readyAfterMs?: number;
-  /** Executions that do not count. */
+  /** Earlier executions of the module, which failed. */
   readonly earlier?: readonly { readonly from: number; readonly to: number }[];
 }
 
