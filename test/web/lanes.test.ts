@@ -18,7 +18,7 @@ function lanes(modules: readonly TestModule[], slots = idle, now = 0): string[] 
   );
 }
 
-test('modules that ran at once lie beside each other, a machine at a time', () => {
+test('concurrent modules get separate lanes, grouped by node', () => {
   assert.deepEqual(
     lanes([
       { name: 'a', from: 0, to: 10 },
@@ -30,7 +30,7 @@ test('modules that ran at once lie beside each other, a machine at a time', () =
   );
 });
 
-test('what runs goes on until now; what waits to be tried again, or came from the cache, has no bar', () => {
+test('a running module ends now; retrying and cached modules have no bar', () => {
   const modules: TestModule[] = [
     { name: 'running', from: 10, phase: 'running' },
     { name: 'again', from: 10, phase: 'ready' },
@@ -45,7 +45,7 @@ test('what runs goes on until now; what waits to be tried again, or came from th
   assert.deepEqual([to[0], end], [submittedAt + 50, submittedAt + 50]);
 });
 
-test('slots that nothing used are lanes too', () => {
+test('unused slots get empty lanes', () => {
   const slots = new Map([
     ['anser', 2],
     ['branta', 1],
@@ -57,7 +57,7 @@ test('slots that nothing used are lanes too', () => {
   ]);
 });
 
-test('there are as many lanes as modules ran at once, and none has two at a time', () => {
+test('the lane count equals the peak concurrency, and bars in a lane never overlap', () => {
   const span = fc.tuple(fc.nat(200), fc.integer({ min: 1, max: 50 }));
   fc.assert(
     fc.property(fc.array(span, { maxLength: 80 }), (spans) => {
@@ -81,7 +81,7 @@ test('there are as many lanes as modules ran at once, and none has two at a time
   );
 });
 
-test('in the picture each bar is found where it lies, also by arrow keys', () => {
+test('each bar can be selected by position and by arrow keys', () => {
   const model = runOf([
     { name: 'a', from: 0, to: 50 },
     { name: 'b', from: 0, to: 10 },
@@ -104,7 +104,7 @@ test('in the picture each bar is found where it lies, also by arrow keys', () =>
   assert.equal(bars.next(1, 'ArrowLeft'), 1);
 });
 
-test('ten thousand squares take a hand’s breadth, a hundred thousand are still told apart', () => {
+test('ten thousand squares fit the target height, and a hundred thousand are still 2 px wide', () => {
   const all = Array.from({ length: 10_000 }, (_, module) => module);
   for (const width of [330, 1100]) {
     const squares = new Squares(all, width);

@@ -17,7 +17,7 @@ test('a chain is a straight line', () => {
   assert.deepEqual([lines.length, layers, width], [2, 3, 1]);
 });
 
-test('a line that a longer way says already is left out; others pass between the cards', () => {
+test('transitive edges are omitted, and long edges pass between cards', () => {
   assert.deepEqual(
     layOut([[], [0], [0, 1]]).lines.map(({ from, to }) => [from, to]),
     [
@@ -31,10 +31,10 @@ test('a line that a longer way says already is left out; others pass between the
   const long = lines.find(({ from, to }) => from === 5 && to === 4)!;
   assert.equal(long.through.length, 3);
   assert.ok(Math.abs(long.through[1]! - cards[2]!.at) > 0.5);
-  assert.equal(cards[3]!.layer, 2, 'what needs nothing stands right before what needs it');
+  assert.equal(cards[3]!.layer, 2, 'a root is placed just before its dependent');
 });
 
-test('nothing overlaps, all lines lead from what is needed to what needs it', () => {
+test('cards never overlap, and edges run from dependency to dependent', () => {
   const graphs = fc
     .array(fc.array(fc.nat(1000), { maxLength: 4 }), { minLength: 1, maxLength: 60 })
     .map((cards) =>

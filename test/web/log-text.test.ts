@@ -6,12 +6,12 @@ import { linesOf } from '../../src/web/logs/log-text.ts';
 const texts = (text: string): string[] =>
   linesOf(text).map((line) => line.map((span) => span.text).join(''));
 
-test('lines, with what was written over left out', () => {
+test('overwritten text is omitted from lines', () => {
   assert.deepEqual(texts('one\r\ntwo\n'), ['one', 'two']);
   assert.deepEqual(texts('10 %\r50 %\r100 %\ndone'), ['100 %', 'done']);
 });
 
-test('colours are names of classes, and end with their line', () => {
+test('colours become class names and reset at the end of a line', () => {
   assert.deepEqual(linesOf('\u001b[1;31mbad\u001b[0m and\u001b[32m good\nplain'), [
     [
       { text: 'bad', look: 'ansi-red bold' },

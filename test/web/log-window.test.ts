@@ -27,7 +27,7 @@ const shown = (log: LogWindow): string[] =>
     lines.map(({ offset, text }) => `${placeOf(fence, offset)} ${text}`),
   );
 
-test('lines have the places of their first bytes, in whichever pieces they come, at the end or before it', () => {
+test('lines have correct byte offsets for any chunking, whether appended or prepended', () => {
   fc.assert(
     fc.property(
       fc.array(fc.constantFrom('a', 'ü', '😀', '\n'), { maxLength: 40 }),
@@ -57,7 +57,7 @@ test('lines have the places of their first bytes, in whichever pieces they come,
   );
 });
 
-test('bytes that are no text have their places, too; what was cut out is at the place of the cut', () => {
+test('invalid UTF-8 keeps its offsets, and a truncation marker has the offset of the cut', () => {
   const log = new LogWindow();
   const bytes = Buffer.from([0x61, 0xff, 0x0a, 0x62, 0x0a]);
   const common = { type: 'output', fence: 1, attempt: 1 } as const;
@@ -67,7 +67,7 @@ test('bytes that are no text have their places, too; what was cut out is at the 
   assert.deepEqual(shown(log), ['1.0 a\ufffd', '1.3 b', '1.5 ', '1.5 [900 bytes]', '1.905 c']);
 });
 
-test('it holds no more than it may, and goes on where it let go', () => {
+test('the window stays within its limits and resumes at the first dropped line', () => {
   const log = new LogWindow();
   const line = 'x'.repeat(99);
   for (const event of told(`${line}\n`.repeat(10_000), 7000)) {
@@ -84,7 +84,7 @@ test('it holds no more than it may, and goes on where it let go', () => {
   assert.equal(shown(log).at(-1), `1.${after - 100} ${line}`);
 });
 
-test('of what comes no more lines are taken than are wanted; the rest can be had from there on', () => {
+test('take stops at the line limit, and reading can resume from there', () => {
   const log = new LogWindow();
   const [event] = told('one\ntwo\nthree\nfour', 100);
   log.take(event!, 2);
@@ -93,7 +93,7 @@ test('of what comes no more lines are taken than are wanted; the rest can be had
   assert.deepEqual(shown(log).slice(2), ['1.8 three', '1.14 four']);
 });
 
-test('a progress bar that never ends takes no more room than what is seen of it', () => {
+test('an endless progress bar uses bounded memory', () => {
   const log = new LogWindow();
   for (let percent = 0; percent < 3000; percent++)
     for (const event of told(`\r${'#'.repeat(100)} ${percent}`, 1000, 1, 105 * percent))
@@ -102,7 +102,7 @@ test('a progress bar that never ends takes no more room than what is seen of it'
   assert.ok(text.length < 70_000 && text.endsWith('# 2999'));
 });
 
-test('between two executions stands what happened', () => {
+test('a note between two executions explains what happened', () => {
   const first = { fence: 1, attempt: 1, node: 'chen', code: '' };
   const second = { fence: 2, attempt: 2, node: 'anser', code: '' };
   assert.equal(between(undefined, first), '');

@@ -16,7 +16,7 @@ function told(modules: readonly TestModule[]): readonly [path: string, words: st
   ];
 }
 
-test('one module that all waited for, alone on one slot', () => {
+test('a module that runs alone dominates the critical path', () => {
   const frames = [1, 2, 3, 4].map((i) => ({
     name: `encode-${i}`,
     needs: ['split'],
@@ -36,7 +36,7 @@ test('one module that all waited for, alone on one slot', () => {
   );
 });
 
-test('it leads through items, and through what came from the cache', () => {
+test('the critical path passes through items and cached modules', () => {
   const [path] = told([
     { name: 'list', from: 0, to: 10 },
     { name: 'shrink', needs: ['list'], from: 10, to: 90 },
@@ -48,7 +48,7 @@ test('it leads through items, and through what came from the cache', () => {
   assert.equal(path, 'list shrink[1] publish');
 });
 
-test('many small steps one after the other', () => {
+test('a chain of short modules is reported as a group', () => {
   const chain = Array.from({ length: 50 }, (_, i) => ({
     name: `step-${i}`,
     needs: i === 0 ? [] : [`step-${i - 1}`],
@@ -61,7 +61,7 @@ test('many small steps one after the other', () => {
   );
 });
 
-test('too few slots, or something else that kept what was ready', () => {
+test('waiting for a slot is distinguished from other waits', () => {
   const queue = Array.from({ length: 40 }, (_, i) => ({
     name: `m${i}`,
     from: 10 * Math.floor(i / 2),
@@ -81,11 +81,11 @@ test('too few slots, or something else that kept what was ready', () => {
   );
 });
 
-test('a run in which nothing has run yet has neither', () => {
+test('a run that has not started has no critical path and no advice', () => {
   assert.deepEqual(told([{ name: 'a' }]), ['', '']);
 });
 
-test('what had to be repeated, and what was spent on files, is said before all else', () => {
+test('retries and file transfers are reported when they dominate', () => {
   const last = { name: 'last', needs: ['first'], from: 80, to: 100 };
   assert.deepEqual(
     told([

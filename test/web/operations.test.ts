@@ -13,7 +13,7 @@ async function documented(): Promise<ApiDocument> {
   return (await testServer().request({ url: '/api/v1/openapi.json' })).json<ApiDocument>();
 }
 
-test('the node takes every body that the page gives as an example', async () => {
+test('the node accepts every example request body', async () => {
   const document = await documented();
   const schemas = new Schemas(document);
   const { request } = testServer();
@@ -32,7 +32,7 @@ test('the node takes every body that the page gives as an example', async () => 
   assert.ok(tried > 8);
 });
 
-test('every operation has a line for a shell, with values that exist', async () => {
+test('every operation has a curl command without placeholders', async () => {
   const document = await documented();
   const schemas = new Schemas(document);
   const operations = operationsOf(document);
@@ -48,7 +48,7 @@ test('every operation has a line for a shell, with values that exist', async () 
   assert.equal(lineOf('/api/v1/events', 'GET'), `curl -N '${origin}/api/v1/events'`);
 });
 
-test('fields are named with their types, and operations are found by words', async () => {
+test('fields are listed with their types, and operations can be searched', async () => {
   const document = await documented();
   const schemas = new Schemas(document);
   const operations = operationsOf(document);

@@ -4,7 +4,7 @@ import test from 'node:test';
 import { ordered } from '../../src/web/run/orders.ts';
 import { runOf, submittedAt } from './support/run.ts';
 
-test('by state, by how long it took or has taken so far, by its start', () => {
+test('modules can be sorted by state, duration or start time', () => {
   const model = runOf([
     { name: 'waits' },
     { name: 'long', from: 10, to: 900 },

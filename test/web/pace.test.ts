@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Pace } from '../../src/web/ui/redraw.ts';
 
-test('many who ask get one drawing; who asks while it is drawn gets another', (t) => {
+test('requests are coalesced, and a request during a redraw schedules another', (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   let drawn = 0;
   const pace = new Pace(() => {

@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { linePath, rangeOf } from '../../src/web/ui/sparkline.ts';
 
-test('a line has gaps where nothing was heard, and stays in its box', () => {
+test('a sparkline has gaps for missing samples and is clamped to its box', () => {
   assert.equal(linePath([null, 0.5, 1.7, null, -1, null]), 'M1 0.5L1 0.5L2 0M4 1L4 1');
   assert.equal(linePath([null, null]), '');
 });
 
-test('the same in words', () => {
+test('the range of samples is formatted as text', () => {
   assert.deepEqual(
     [rangeOf([]), rangeOf([null, 0.123]), rangeOf([0.5, null, 0.1])],
     ['', '12 %', '10 to 50 %'],

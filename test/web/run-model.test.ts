@@ -49,7 +49,7 @@ function event(more: Partial<RunEventJson>): RunEventJson {
   };
 }
 
-test('an item is called what it is for, and found by its name and its number', () => {
+test('an item is titled by its value and can be found by title or index', () => {
   const itemNames = [{ of: 1, names: ['one.jpg, 3.10', ''] }];
   const model = new RunModel(table({ itemNames }));
   assert.deepEqual(model.titles, [
@@ -64,7 +64,7 @@ test('an item is called what it is for, and found by its name and its number', (
   assert.deepEqual(found('shrink[0]'), [3]);
   assert.deepEqual(found('shrink'), [3, 4]);
   assert.equal(model.positionOf('shrink[0]'), 3);
-  assert.equal(new RunModel(table(), model).titles[3], 'shrink[0]', 'a node that tells no names');
+  assert.equal(new RunModel(table(), model).titles[3], 'shrink[0]', 'the table has no item names');
 });
 
 test('a module with items is counted and listed as its items', () => {
@@ -81,7 +81,7 @@ test('a module with items is counted and listed as its items', () => {
   assert.deepEqual(model.matching({ text: 'shrink', state: 'failed' }), [4]);
 });
 
-test('a later table keeps what was found by name, unless it brings items', () => {
+test('a newer table reuses the name index unless it adds items', () => {
   const { modules } = table();
   const first = (count: number) =>
     Object.fromEntries(
@@ -97,14 +97,14 @@ test('a later table keeps what was found by name, unless it brings items', () =>
   assert.equal(after.positionOf(''), undefined);
 });
 
-test('times that are not told are 0', () => {
+test('unreported times are 0', () => {
   const model = new RunModel(table());
   const at = Date.parse(submittedAt);
   assert.deepEqual([...model.startedAt], [at + 5, 0, 0, at + 20, at + 20]);
   assert.deepEqual([...model.readyAt, ...model.beganMs], Array(10).fill(0));
 });
 
-test('events move modules on; what the table had already is no news', () => {
+test('events update modules, and events already in the table are ignored', () => {
   const model = new RunModel(table());
   const done = { phase: 'succeeded', node: 'branta', durationMs: 700 } as const;
   assert.equal(model.apply(event({ ...done, sequence: 10 })), false);
@@ -114,7 +114,7 @@ test('events move modules on; what the table had already is no news', () => {
   assert.deepEqual([model.nodeOf(3), model.durations[3], model.sequence], ['branta', 700, 11]);
 });
 
-test('the table is asked for again when modules or last words are missing', () => {
+test('the table is refetched when modules or failure logs are missing', () => {
   const model = new RunModel(table());
   assert.equal(model.apply(event({ items: 3, module: 'publish' })), true);
   assert.equal(model.apply(event({ sequence: 12, module: 'unheard of' })), true);
@@ -125,7 +125,7 @@ test('the table is asked for again when modules or last words are missing', () =
   );
 });
 
-test('failures whose last words are not told are no reason to ask again', () => {
+test('failures beyond the reporting limit do not trigger a refetch', () => {
   const failures = Array.from({ length: 50 }, () => ({
     module: 4,
     tail: '',
@@ -138,7 +138,7 @@ test('failures whose last words are not told are no reason to ask again', () => 
   assert.equal(model.counts.failed, 2);
 });
 
-test('failures with the same words are one thing to mend', () => {
+test('failures with the same last line are grouped', () => {
   const failure = (module: number, tail: string) => ({
     module,
     tail,
@@ -172,7 +172,7 @@ test('failures with the same words are one thing to mend', () => {
   );
 });
 
-test('what the run failed for comes before what may fail, however alike they are', () => {
+test('fatal failures are listed before identical allowed failures', () => {
   const failure = { exitCode: 1, error: null, tail: 'no', note: '' };
   const model = new RunModel(
     table({

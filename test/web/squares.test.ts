@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Squares } from '../../src/web/run/squares.ts';
 
-test('where squares touch each other, neighbours in a row that look the same are painted as one', () => {
+test('in a dense grid, adjacent squares with the same style are merged', () => {
   const modules = Array.from({ length: 100_000 }, (_, module) => module);
   const squares = new Squares(modules, 1200);
   assert.equal(squares.isTight, true);

@@ -15,7 +15,7 @@ function told(modules: readonly TestModule[]): string[] {
   );
 }
 
-test('modules with the same name apart from numbers that need the same steps are one', () => {
+test('modules form one step if their names differ only in numbers and their dependencies match', () => {
   const chains = [1, 2, 3].flatMap((i): TestModule[] => [
     { name: `encode-${i}`, needs: ['split'] },
     { name: `check-${i}`, needs: [`encode-${i}`] },
@@ -30,7 +30,7 @@ test('modules with the same name apart from numbers that need the same steps are
   );
 });
 
-test('steps are told apart by which steps they need, in any order and number', () => {
+test('steps are distinguished by their set of dependencies', () => {
   const rows = [1, 2].flatMap((i): TestModule[] => [{ name: `left-${i}` }, { name: `right-${i}` }]);
   assert.deepEqual(
     told([
@@ -43,7 +43,7 @@ test('steps are told apart by which steps they need, in any order and number', (
   );
 });
 
-test('items are where their module is; without items it stands for itself', () => {
+test('items replace their foreach module in its step', () => {
   const modules: TestModule[] = [
     { name: 'list' },
     { name: 'shrink', needs: ['list'] },
@@ -59,7 +59,7 @@ test('items are where their module is; without items it stands for itself', () =
   assert.deepEqual(told([...modules, items[0]!])[1], 'shrink × 1 ← list');
 });
 
-test('steps that would be called the same tell their first and last module', () => {
+test('steps with colliding names are named after their first and last modules', () => {
   assert.deepEqual(
     told([
       { name: 'm0' },
@@ -72,14 +72,14 @@ test('steps that would be called the same tell their first and last module', () 
   );
 });
 
-test('what many modules are called together', () => {
+test('group names omit numbers', () => {
   assert.deepEqual(
     ['encode-0412', 'left-3-of-9', 'shrink[7]', '17', 'merge', 'v1.2-build'].map(groupName),
     ['encode', 'left-…-of', 'shrink', '17', 'merge', 'v….…-build'],
   );
 });
 
-test('a hundred thousand modules in chains are as many steps as a chain is long', () => {
+test('a hundred thousand modules in parallel chains form one step per chain position', () => {
   const modules = Array.from({ length: 25_000 }, (_, i) =>
     ['get', 'cut', 'draw', 'put'].map((step, at, steps) => ({
       name: `${step}-${i}`,
@@ -93,7 +93,7 @@ test('a hundred thousand modules in chains are as many steps as a chain is long'
   );
 });
 
-test('a step tells its states, and how long half of its modules took at most', () => {
+test('a step reports its state counts and its median and slowest durations', () => {
   const model = runOf([
     { name: 'a-1', from: 0, to: 10 },
     { name: 'a-2', from: 0, to: 500 },
@@ -106,7 +106,7 @@ test('a step tells its states, and how long half of its modules took at most', (
   assert.deepEqual([counts.done, counts.failed, counts.running, counts.waiting], [2, 1, 1, 1]);
 });
 
-test('around a step lies what it needs and what needs it, nearest first, and no more than fits', () => {
+test('around returns dependencies and dependents, nearest first, up to a limit', () => {
   const names = ['one', 'two', 'three', 'four', 'five', 'six', 'seven'];
   const model = runOf(
     names.map((name, i) => ({ name, needs: names.slice(Math.max(0, i - 1), i) })),
@@ -117,7 +117,7 @@ test('around a step lies what it needs and what needs it, nearest first, and no 
   assert.deepEqual(shown(2), ['four', 'three']);
 });
 
-test('copies of a part are one step for each of its modules', () => {
+test('instances of a reusable pipeline form one step per module', () => {
   const copies = ['eu', 'us, west'].flatMap((item): TestModule[] => [
     { name: `deploy (${item})/push` },
     { name: `deploy (${item})/check`, needs: [`deploy (${item})/push`] },

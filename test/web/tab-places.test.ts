@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Places } from '../../src/web/api/tab-slots.ts';
 
-test('the first tabs hold their streams; who comes later reads in turns, until one of them is gone', () => {
+test('the oldest tabs keep their streams, and newer tabs poll until a slot is free', () => {
   const tabs = ['1', '2', '3'].map((tab) => new Places(tab));
   const [first, second, third] = tabs as [Places, Places, Places];
   for (const tab of tabs) tab.wanted = 3;

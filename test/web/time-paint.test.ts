@@ -9,7 +9,7 @@ import { TimeAxis } from '../../src/web/run/time-axis.ts';
 import { paintBars } from '../../src/web/run/time-paint.ts';
 import { runOf, submittedAt } from './support/run.ts';
 
-test('an execution that has begun this moment, at the edge of the picture, does not end the painting', () => {
+test('an execution that starts at the right edge does not abort painting', () => {
   const model = runOf([
     { name: 'new', node: 'anser', phase: 'running', from: 1000 },
     { name: 'old', node: 'branta', from: 0, to: 500 },

@@ -46,7 +46,7 @@ test('amounts are grouped by thousands', () => {
   );
 });
 
-test('what is left of a run is said no more exactly than it is known', () => {
+test('the estimated time left is rounded', () => {
   assert.deepEqual([null, 400, 12_345, 372_000].map(leftText), [
     '',
     '',

@@ -38,7 +38,7 @@ const film: readonly TestModule[] = [
 /** The current time in these tests is four seconds after the submission. */
 const nowMs = submittedAt + 4000;
 
-test('what is done is left out, the rest takes as long as its like took', () => {
+test('finished modules are omitted, and the rest take as long as similar ones did', () => {
   const { works, remarks, story } = ownCluster(nodes, [tableOf(film, live)], '', nowMs);
   assert.deepEqual(works, {
     'film #w3mk': [
@@ -52,7 +52,7 @@ test('what is done is left out, the rest takes as long as its like took', () => 
   assert.match(story, /&first=2,1,3$/);
 });
 
-test('what asks for more than a slot does so here', () => {
+test('slot, node and effectful requirements are carried over', () => {
   const table = tableOf(film, live);
   const demands = [{ slots: 2, effectful: true, nodes: [table.nodes.indexOf('chen')] }];
   const modules = { ...table.modules, demand: [-1, -1, -1, -1, 0, -1] };
@@ -68,7 +68,7 @@ test('what asks for more than a slot does so here', () => {
   assert.deepEqual(works['film #w3mk']![1], step);
 });
 
-test('what nobody has seen the end of takes longer than it has been running', () => {
+test('without a finished example, a module takes longer than it has run so far', () => {
   const first: TestModule[] = [{ name: 'render', phase: 'claimed', node: 'chen', from: 0 }];
   const { works } = ownCluster(nodes, [tableOf(first, live)], '', submittedAt + 9000);
   assert.deepEqual(works['film #w3mk'], [
@@ -76,7 +76,7 @@ test('what nobody has seen the end of takes longer than it has been running', ()
   ]);
 });
 
-test('hours pass in seconds, and it is said', () => {
+test('long durations are scaled down, with a note', () => {
   const hour: TestModule[] = [
     { name: 'render-1', from: 0, to: 3_600_000 },
     { name: 'render-2', phase: 'ready' },
@@ -86,7 +86,7 @@ test('hours pass in seconds, and it is said', () => {
   assert.deepEqual(remarks, ['Modules run 180 times faster than in reality.']);
 });
 
-test('the machine that is asked about dies, and what it did begins again', () => {
+test('the chosen node fails, and its modules restart elsewhere', () => {
   const table = tableOf(film, live);
   const { story, works } = ownCluster(nodes, [table], 'id-chen', nowMs);
   const session = new Session(decodeStory(story), works);
@@ -105,7 +105,7 @@ test('the machine that is asked about dies, and what it did begins again', () =>
   assert.match(happened.map(({ text }) => text).join(' '), /chen does not answer: 1 step /);
 });
 
-test('machines with one name, without any, or gone, and more of them than fit', () => {
+test('handles duplicate names, empty names, dead nodes and too many nodes', () => {
   const many = Array.from({ length: 40 }, (_, at) =>
     node(at < 2 ? 'pi' : at === 2 ? '' : `m${at}`, { role: at < 5 ? 'voter' : 'worker' }),
   );
@@ -127,7 +127,7 @@ test('machines with one name, without any, or gone, and more of them than fit', 
   assert.equal(remarks.length, 2);
 });
 
-test('work travels in an address, and nothing else does', async () => {
+test('a workload round-trips through a URL, and invalid input is rejected', async () => {
   const steps = Array.from({ length: 2000 }, (_, at) => ({
     name: `encode-${at}`,
     needs: at < 500 ? [] : [at - 500],

@@ -5,7 +5,7 @@ import { placesOf, sidesOf } from '../../../src/web/simulator/places.ts';
 
 const places = placesOf(5);
 
-test('a short stroke goes on beyond its ends', () => {
+test('a short stroke is extended beyond its ends', () => {
   const level = { from: { x: 0.4, y: 0.6 }, to: { x: 0.5, y: 0.6 } };
   assert.deepEqual(sidesOf(places, level), [
     [0, 1, 4],
@@ -15,7 +15,7 @@ test('a short stroke goes on beyond its ends', () => {
   assert.deepEqual(sidesOf(places, alone)?.[0], [0]);
 });
 
-test('a line beside all machines parts nothing', () => {
+test('a line that misses all nodes creates no partition', () => {
   assert.equal(sidesOf(places, { from: { x: -0.1, y: 0 }, to: { x: -0.1, y: 1 } }), undefined);
   assert.equal(sidesOf(placesOf(1), { from: { x: 0.1, y: 0 }, to: { x: 0.1, y: 1 } }), undefined);
 });

@@ -46,7 +46,7 @@ async function watch(player: Player, realMs: number, fromMs = 0): Promise<number
   return fromMs + realMs;
 }
 
-test('time goes as fast as it is told to, and stands still in between', async () => {
+test('playback follows the selected speed and stops when paused', async () => {
   const player = await opened();
   let nowMs = await watch(player, 1600);
   assert.ok(Math.abs(player.view.value!.nowMs - 1600) <= FRAME_MS);
@@ -59,7 +59,7 @@ test('time goes as fast as it is told to, and stands still in between', async ()
   assert.equal(player.view.value!.nowMs, stood);
 });
 
-test('what was seen is seen again, and then it goes on', async () => {
+test('playback replays the recording after a rewind, then continues', async () => {
   const player = await opened('500ms+submit+thumbnails;2s+kill+leader');
   let nowMs = await watch(player, 4000);
   const isDead = (): boolean => player.view.value!.machines.some(({ state }) => state === 'down');
@@ -74,7 +74,7 @@ test('what was seen is seen again, and then it goes on', async () => {
   assert.equal(player.view.value!.address, address);
 });
 
-test('from an earlier moment it goes on differently', async () => {
+test('an action after a rewind starts a new branch', async () => {
   const player = await opened('500ms+submit+thumbnails;2s+kill+leader');
   await watch(player, 4000);
   await player.goTo(1000);
@@ -92,7 +92,7 @@ test('from an earlier moment it goes on differently', async () => {
   assert.ok(told.includes('eider stands still.') && !told.includes('anser is killed.'));
 });
 
-test('what cannot be done is said, and the rest stays as it is', async () => {
+test('an invalid action reports an error and leaves the simulation usable', async () => {
   const player = await opened();
   await player.act({ type: 'submit', work: 'nothing' });
   assert.match(player.refusal.value, /no work "nothing"; there are thumbnails/);

@@ -23,7 +23,7 @@ const claims: Readonly<Record<string, (seen: Seen) => void>> = {
   'Power outage': ({ views, told }) => {
     assert.ok(views.some(({ machines }) => machines.every(({ state }) => state === 'down')));
     const before = views.findLast(({ nowMs }) => nowMs < 5000)!.runs[0]!.modules;
-    assert.ok(before.split('s').length > 2, 'something is done when the power goes');
+    assert.ok(before.split('s').length > 2, 'some modules finish before the outage');
     assert.match(told, /thumbnails is done after .* \d steps? had to begin again/);
   },
   'Network partition': ({ told }) => {
