@@ -6,43 +6,43 @@ import type { ErrorCode } from './errors.ts';
 
 const hints: { readonly [code in ErrorCode]?: string } = {
   PIPELINE_INVALID:
-    'Check the file with `skein pipeline validate FILE`; the editor schema comes from `skein pipeline schema`.',
-  PARAM_INVALID: 'Give parameters as `-p name=value`; the pipeline file lists them under `params`.',
+    'Check the file with `skein pipeline validate FILE`. `skein pipeline schema` prints a schema for editors.',
+  PARAM_INVALID:
+    'Pass parameters as `-p name=value`. The pipeline file declares them under `params`.',
   OPTION_INVALID: 'See `skein --help`, or docs/reference/options.md.',
-  RUN_NOT_FOUND:
-    'List the runs with `skein runs list`; a prefix of the id is enough if only one run has it.',
+  RUN_NOT_FOUND: 'List the runs with `skein runs list`. A unique prefix of the ID is enough.',
   NODE_NOT_FOUND: 'List the nodes with `skein node list`.',
   MODULE_NOT_FOUND: 'List the modules with `skein module list RUN`.',
-  RUN_FINAL: 'Look at it with `skein runs view RUN`.',
-  RUN_LIVE: 'Wait for it with `skein runs wait RUN`, or cancel it.',
-  RUN_SUCCEEDED: 'Leave out --failed to run all of it once more.',
-  RUN_SPEC_GONE: 'Submit its pipeline again with `skein run FILE`.',
-  REQUEST_INVALID: 'The API is described at /api/v1/openapi.json.',
-  REQUEST_TOO_LARGE: 'docs/reference/limits.md lists the limits.',
+  RUN_FINAL: 'Inspect the run with `skein runs view RUN`.',
+  RUN_LIVE: 'Wait for the run with `skein runs wait RUN`, or cancel it.',
+  RUN_SUCCEEDED: 'Omit --failed to run all modules again.',
+  RUN_SPEC_GONE: 'Submit the pipeline again with `skein run FILE`.',
+  REQUEST_INVALID: 'See the API description at /api/v1/openapi.json.',
+  REQUEST_TOO_LARGE: 'See the limits in docs/reference/limits.md.',
   KEY_EXPIRED:
-    'See with `skein runs list` whether the first attempt was accepted; submit with a new key if not.',
+    'Check with `skein runs list` whether the first attempt was accepted. If it was not, submit again with a new key.',
   REQUEST_KEY_USED:
-    'Use a new request key for different work, or leave the key out to have one generated.',
-  LIMIT_EXCEEDED: 'Wait for runs to end; docs/reference/limits.md lists the limits.',
+    'Use a new request key for different work, or omit the key to have one generated.',
+  LIMIT_EXCEEDED: 'Wait for runs to finish. See the limits in docs/reference/limits.md.',
   UNAUTHORISED:
-    'Set SKEIN_HTTP_TOKEN to the token of the node, or use its unix socket as the same user.',
+    "Set SKEIN_HTTP_TOKEN to the node's token, or connect through its Unix socket as the same user.",
   NO_LEADER:
-    'An election usually takes about a second: try again, with the same request key if it was a write.',
-  NO_QUORUM: 'Start the missing voters again; `skein status` names them.',
-  CELL_CLOSED: 'Try again: the nodes are joining the other cell.',
+    'Try again; an election usually takes about a second. Retry a write with the same request key.',
+  NO_QUORUM: 'Restart the missing voters; `skein status` lists them.',
+  CELL_CLOSED: 'Try again once the nodes have joined the other cell.',
   KEY_MISMATCH:
-    'Give both nodes the same key: `skein key show` on one, SKEIN_KEY or --key-file on the other.',
+    'Use the same key on both nodes: print it with `skein key show` on one, and set SKEIN_KEY or --key-file on the other.',
   VERSION_MISMATCH: 'Run the same version of Skein on both nodes.',
   API_UNREACHABLE:
-    'Start a node with `skein`, or name one with --api URL, --data-dir DIR or SKEIN_API.',
-  DISK_FAILED: 'Check the disk, then start the node again: the log tells what was kept.',
+    'Start a node with `skein`, or select one with --api URL, --data-dir DIR or SKEIN_API.',
+  DISK_FAILED: 'Check the disk, then restart the node. It recovers its state from the Raft log.',
   LOG_DAMAGED:
-    '`skein log check` shows what can be read of it; `skein log recover` makes its node start with that.',
+    'Run `skein log check` to see what is readable, and `skein log recover` to rebuild the log from it.',
   LOG_NEWER:
-    'Start the version that wrote it, or a newer one, on this data directory; nothing in it was changed.',
+    'Start the node with the version that wrote the log, or a newer one. The data directory was not changed.',
   NODE_CLONED:
     'On the copy, move `node.key` and `log` out of the data directory and start it again: it joins as a new node. Runs that only the copy accepted stay in the moved `log`.',
-  DATA_DIR_LOCKED: 'Stop that process, or use another --data-dir.',
+  DATA_DIR_LOCKED: 'Stop the other process, or use a different --data-dir.',
 };
 
 export function hintOf(code: ErrorCode): string {

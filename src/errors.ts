@@ -5,75 +5,81 @@
  */
 export const errorCodes = {
   // Pipeline files, parameters, options
-  PIPELINE_INVALID: 'The pipeline file does not fit the format; `problems` lists every place.',
+  PIPELINE_INVALID: 'The pipeline file is invalid; `problems` lists each error.',
   PARAM_INVALID: 'A parameter is unknown, missing or has the wrong type.',
-  OPTION_INVALID: 'An option or an environment variable has a value that is not allowed.',
-  BUNDLE_FAILED: 'A TypeScript module could not be bundled, or there is nowhere to put its bundle.',
+  OPTION_INVALID: 'An option or environment variable has an invalid value.',
+  BUNDLE_FAILED: 'A TypeScript module could not be bundled, or its bundle could not be stored.',
   // Requests
-  RUN_NOT_FOUND: 'No run has this id, or the prefix fits more than one.',
-  NODE_NOT_FOUND: 'No node has this name or peer id.',
-  MODULE_NOT_FOUND: 'The run has no module of this name, or the beginning fits more than one.',
-  RUN_FINAL: 'The run has already ended, so the request changes nothing.',
-  RUN_LIVE: 'The run has not ended yet; only finished runs are run again or removed.',
-  RUN_SUCCEEDED: 'Nothing of the run has failed, so there is nothing of it to run again.',
-  RUN_SPEC_GONE: 'The specification of the run is not kept any more, so it cannot be run again.',
-  REQUEST_INVALID: 'The request body or a query parameter does not fit the API.',
-  REQUEST_TOO_LARGE: 'The request, a module or a value is over a named size limit.',
-  KEY_EXPIRED: 'This request key is older than the table of request keys goes back.',
-  REQUEST_KEY_USED: 'This request key was used for another run.',
-  LIMIT_EXCEEDED: 'A named limit of the cluster would be exceeded (see docs/reference/limits.md).',
-  UNAUTHORISED: 'The request lacks a valid token, or its Host or Origin header is not allowed.',
+  RUN_NOT_FOUND: 'No run has this ID, or the prefix matches more than one run.',
+  NODE_NOT_FOUND: 'No node has this name or peer ID.',
+  MODULE_NOT_FOUND:
+    'The run has no module with this name, or the prefix matches more than one module.',
+  RUN_FINAL: 'The run has already finished, so the request has no effect.',
+  RUN_LIVE: 'The run is still in progress; only finished runs can be rerun or removed.',
+  RUN_SUCCEEDED: 'The run has no failed modules to rerun.',
+  RUN_SPEC_GONE: 'The specification of the run is no longer stored, so it cannot be rerun.',
+  REQUEST_INVALID: 'The request body or a query parameter is invalid.',
+  REQUEST_TOO_LARGE: 'The request, a module or a value exceeds a size limit.',
+  KEY_EXPIRED: 'The request key is too old for the cluster to detect a duplicate request.',
+  REQUEST_KEY_USED: 'The request key was already used for a different run.',
+  LIMIT_EXCEEDED: 'The request would exceed a limit of the cluster (see docs/reference/limits.md).',
+  UNAUTHORISED:
+    'The request has no valid token (401), or its Host or Origin header is not allowed (403).',
   // Cluster
   NO_LEADER:
-    'No leader is known, or it did not answer in time; the outcome of a write is unknown until retried with the same key.',
-  NO_QUORUM: 'The cell has lost the majority of its voters and cannot accept writes.',
-  CELL_CLOSED: 'The cell was closed; its nodes have joined another one.',
-  KEY_MISMATCH: 'A peer was reached but the handshake failed: most likely its cluster key differs.',
+    'There is no known leader, or it did not respond in time. The outcome of a write is unknown until it is retried with the same key.',
+  NO_QUORUM: 'The cluster has lost its quorum (a majority of the voters) and cannot accept writes.',
+  CELL_CLOSED: 'The cell (Raft group) was closed, because its nodes have joined another cell.',
+  KEY_MISMATCH:
+    'The handshake with a peer failed, most likely because it has a different cluster key.',
   VERSION_MISMATCH:
-    'A peer speaks a protocol version that this one cannot, or not all nodes know what is asked.',
-  API_UNREACHABLE: 'No node answers on the API address or unix socket.',
+    'A peer uses an incompatible protocol version, or some nodes are too old to support the request.',
+  API_UNREACHABLE: 'No node responds at the API address or Unix socket.',
   // Storage
-  DISK_FAILED:
-    'A write or sync failed; the process ends, since what is on disk is no longer known.',
-  LOG_DAMAGED: 'The log on this disk is damaged: it does not vote any more, and is kept.',
-  LOG_NEWER: 'The log was written by a newer version of Skein, and this one cannot read it.',
-  DATA_DIR_LOCKED: 'Another process uses this data directory.',
-  NODE_CLONED: 'Another running node has the same node key: its data directory is a copy.',
+  DISK_FAILED: 'A disk write or sync failed. The node exits, because the state on disk is unknown.',
+  LOG_DAMAGED:
+    'The Raft log of the node is damaged. The node stops voting, and the log is kept for recovery.',
+  LOG_NEWER:
+    'The Raft log was written by a newer version of Skein and cannot be read by this version.',
+  DATA_DIR_LOCKED: 'Another process is using the data directory.',
+  NODE_CLONED: 'Another running node has the same node key, because a data directory was copied.',
   // Blobs
-  BLOB_INVALID: 'This is not the name of a blob, or what came under a name is not what it names.',
-  BLOB_NOT_FOUND: 'No node that can be reached has this blob.',
-  BLOB_TOO_LARGE: 'The file is larger than a blob can be.',
-  BLOB_DISK_FULL: 'There is no room for the blob on the disk of the node.',
-  BLOB_STORE_FAILED: 'The folder of blobs of the node could not be read or written.',
+  BLOB_INVALID: 'The CID is malformed, or the content does not match its CID.',
+  BLOB_NOT_FOUND: 'No reachable node has this blob.',
+  BLOB_TOO_LARGE: 'The file exceeds the maximum size of a blob.',
+  BLOB_DISK_FULL: 'The node does not have enough disk space for the blob.',
+  BLOB_STORE_FAILED: 'The node could not read or write its blob directory.',
   // Wire
   FRAME_INVALID: 'A frame from a peer could not be decoded.',
-  FRAME_TOO_LARGE: 'A frame from a peer is over the size limit.',
+  FRAME_TOO_LARGE: 'A frame from a peer exceeds the size limit.',
   // Modules (stored with the result)
-  MODULE_EXIT: 'The command ended with an exit code that is not 0.',
-  MODULE_SIGNAL: 'The command was ended by a signal.',
+  MODULE_EXIT: 'The command exited with a non-zero code.',
+  MODULE_SIGNAL: 'The command was terminated by a signal.',
   MODULE_MEMORY:
-    'The system had no memory left and killed a process of the module (`retry` may ask for more).',
-  MODULE_THREW: 'The function threw.',
-  MODULE_TIMEOUT: 'The module ran longer than its timeout.',
-  MODULE_CANCELLED: 'The run was cancelled while the module ran.',
-  MODULE_OUTPUT: 'The module wrote an output that cannot be kept (wrong form, or over 4 KB).',
-  MODULE_CONDITION: 'The `if` of a module cannot be evaluated with what it needs left.',
-  MODULE_FOREACH: 'The list of a `foreach` cannot be used, or one of its items failed.',
-  MODULE_INPUT: 'A file that the module needs could not be fetched from any node.',
+    'The system ran out of memory and killed a process of the module. `retry` can request more memory.',
+  MODULE_THREW: 'The function threw an exception.',
+  MODULE_TIMEOUT: 'The module exceeded its timeout.',
+  MODULE_CANCELLED: 'The run was cancelled while the module was running.',
+  MODULE_OUTPUT: 'An output of the module is malformed or larger than 4 KB.',
+  MODULE_CONDITION:
+    'The `if` condition of a module cannot be evaluated with the outputs of its dependencies.',
+  MODULE_FOREACH: 'The `foreach` list is invalid, or one of its items failed.',
+  MODULE_INPUT: 'An input file of the module could not be fetched from any node.',
   INPUT_MISSING:
-    'No node that can be reached has a file that the module needs: it is handed back, and what made the file may run again.',
+    'No reachable node has an input file of the module. The module is requeued, and the module that produced the file may run again.',
   OUTPUT_LOST:
-    'All copies of files that a run needs are lost, and the module that made them is not run again.',
+    'All copies of an artifact that the run needs are lost, and the module that produced it will not run again.',
   RESULT_SUPERSEDED:
     'The execution succeeded during a partition, but the run uses the result of another execution.',
   MODULE_SPAWN: 'The module could not be started.',
-  MODULE_FENCED: 'The node lost contact for so long that an effectful module had to be killed.',
-  POISON: 'Three nodes were lost while they executed this module, so it is not tried again.',
+  MODULE_FENCED:
+    'An effectful module was killed, because its node lost contact with the cluster for too long.',
+  POISON: 'Three nodes failed while running this module, so it is not retried.',
   NODE_EXHAUSTED:
-    'The node had no room for the module (disk, memory, processes, open files) and hands it back.',
+    'The node ran out of resources (disk, memory, processes or open files); the module was requeued.',
   SUPERVISOR_LOST:
-    'The process of the node that executes its modules was killed: they are executed again, as after the loss of the node.',
-  NODE_STOPPING: 'The node stops and hands its modules back.',
+    'The supervisor process of the node was killed. Its modules run again, as they do after a node failure.',
+  NODE_STOPPING: 'The node is stopping, and its modules are requeued.',
 } as const;
 
 export type ErrorCode = keyof typeof errorCodes;

@@ -324,14 +324,14 @@ function checkCombinations(options: NodeOptions, flags: FlagValues): void {
   if (options.key !== '' && flags['key-file'] !== undefined) {
     throw new SkeinError(
       'OPTION_INVALID',
-      '--key-file and SKEIN_KEY are both set: which key is meant? Unset one of them',
+      '--key-file and SKEIN_KEY are both set; use only one of them',
       { option: 'key-file' },
     );
   }
   if (options.httpToken !== '' && flags['http-token-file'] !== undefined) {
     throw new SkeinError(
       'OPTION_INVALID',
-      '--http-token-file and SKEIN_HTTP_TOKEN are both set: which token is meant? Unset one of them',
+      '--http-token-file and SKEIN_HTTP_TOKEN are both set; use only one of them',
       { option: 'http-token-file' },
     );
   }
@@ -343,7 +343,7 @@ function checkCombinations(options: NodeOptions, flags: FlagValues): void {
   ) {
     throw new SkeinError(
       'OPTION_INVALID',
-      `--p2p-port and --http-port are both ${options.p2pPort.port}: two ports are needed`,
+      `--p2p-port and --http-port are both ${options.p2pPort.port}; they must differ`,
       { option: 'http-port' },
     );
   }
@@ -352,14 +352,14 @@ function checkCombinations(options: NodeOptions, flags: FlagValues): void {
     if (options.p2pHost.includes(all) && within !== undefined)
       throw new SkeinError(
         'OPTION_INVALID',
-        `--p2p-host ${all} means all addresses, ${within} too: leave one of them out`,
+        `--p2p-host ${all} already includes ${within}; remove one of them`,
         { option: 'p2p-host' },
       );
   }
   if (!options.vote && options.slots === 0) {
     throw new SkeinError(
       'OPTION_INVALID',
-      '--no-vote with --slots 0 leaves the node nothing to do: it would neither store nor execute',
+      '--no-vote with --slots 0 leaves the node nothing to do: it would neither store the Raft log nor run modules',
       { option: 'slots' },
     );
   }
@@ -416,7 +416,7 @@ function givenMany(flags: FlagValues, env: Environment, flag: OptionFlag): Given
   if (given.length > OPTION_VALUES_MAX)
     throw new SkeinError(
       'OPTION_INVALID',
-      `--${flag} is given ${given.length} times; ${OPTION_VALUES_MAX} at most`,
+      `--${flag} is given ${given.length} times, but the limit is ${OPTION_VALUES_MAX}`,
       { option: flag },
     );
   return given;

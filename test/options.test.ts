@@ -1,4 +1,4 @@
-/** Options: precedence, every value checked and quoted, combinations, profiles. */
+/** Tests node options: precedence, validation of values and combinations, and timing profiles. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { checkGiven } from '../src/options/given.ts';
@@ -107,14 +107,14 @@ test('a bad value is quoted with where it came from and what is allowed', () => 
     [
       { 'p2p-host': ['FE80::1'] },
       {},
-      /--p2p-host is "FE80::1", but must be followed by the network card that has this address, such as FE80::1%eth0/,
+      /--p2p-host is "FE80::1", but must be followed by its network interface, such as FE80::1%eth0/,
     ],
     [{}, { SKEIN_P2P_HOST: '10.0.0.1,10.0.0' }, /SKEIN_P2P_HOST is "10.0.0"/],
     [{ 'http-host': 'a b' }, {}, /--http-host is "a b"/],
     [
       { 'http-allow-host': ['https://skein.example.org'] },
       {},
-      /--http-allow-host is "https:.*", but must be a host name without port/,
+      /--http-allow-host is "https:.*", but must be a host name without a port/,
     ],
     [{}, { SKEIN_HTTP_ALLOW_HOST: 'a.example,b.example:80' }, /HOST is "b.example:80"/],
     [{ name: 'a b' }, {}, /--name is "a b", but must be 1 to 63 letters/],
@@ -123,7 +123,7 @@ test('a bad value is quoted with where it came from and what is allowed', () => 
     [{ label: ['=x'] }, {}, /--label is "=x", but must be a label such as gpu or disk=ssd/],
     [{ label: ['ok', 'a=b c'] }, {}, /--label is "a=b c"/],
     [{ tool: ['/bin/sh'] }, {}, /--tool is "\/bin\/sh", but must be the name of a program/],
-    [{ bootstrap: ['http://x:8080'] }, {}, /--bootstrap is "http:\/\/x:8080".*not a URL/],
+    [{ bootstrap: ['http://x:8080'] }, {}, /--bootstrap is "http:\/\/x:8080".*a URL does not work/],
     [{ bootstrap: ['a:b:c'] }, {}, /--bootstrap is "a:b:c", but must be a multiaddr/],
     [{ bootstrap: ['/ip4/1.2.3.4'] }, {}, /no tcp port/],
     [{ bootstrap: ['/ip4/999.2.3.4/tcp/1'] }, {}, /--bootstrap is/],
@@ -191,12 +191,12 @@ test('combinations that cannot be meant', () => {
       { SKEIN_HTTP_TOKEN: 'x'.repeat(16) },
       /--http-token-file and SKEIN_HTTP/,
     ],
+    [{ 'p2p-host': ['0.0.0.0', '::1', '10.0.0.1'] }, {}, /0\.0\.0\.0 already includes 10\.0\.0\.1/],
     [
-      { 'p2p-host': ['0.0.0.0', '::1', '10.0.0.1'] },
+      { label: Array.from({ length: 300 }, (_, i) => `l${i}`) },
       {},
-      /0\.0\.0\.0 means all addresses, 10\.0\.0\.1 too/,
+      /300 times, but the limit is 256/,
     ],
-    [{ label: Array.from({ length: 300 }, (_, i) => `l${i}`) }, {}, /300 times; 256 at most/],
   ];
   for (const [flags, env, message] of cases)
     assert.throws(
@@ -318,7 +318,7 @@ test('a program gives options by name and kind, all that the command line has', 
   for (const [wrong, says] of [
     [{ httpPort: 'x' }, /httpPort is 'x', but must be \{ port: 0 to 65535/],
     [{ httpPort: { port: NaN, fixed: true } }, /httpPort is /],
-    [{ slots: '4' }, /slots is '4', but must be a number from 0/],
+    [{ slots: '4' }, /slots is '4', but must be a non-negative number/],
     [{ bootstrap: 'anser' }, /bootstrap is 'anser', but must be a list of strings/],
     [{ dataDri: '/x' }, /no option "dataDri" \(did you mean dataDir\?\)/],
     [{ profile: 'fast' }, /must be one of default, wired/],

@@ -1,5 +1,5 @@
 /** Parses the command line and runs the command. Without a command, it starts a node. */
-import { Command, CommanderError } from 'commander';
+import { CommanderError, type Command } from 'commander';
 import { SkeinError } from '../errors.ts';
 import { programName } from '../io/program-name.ts';
 import { VERSION } from '../version.ts';
@@ -7,6 +7,9 @@ import { addBlob } from './commands/blob.ts';
 import { addCache } from './commands/cache.ts';
 import { printError } from './errors.ts';
 import { exitCodeOf, exitCodes, type ExitCode } from './exit-codes.ts';
+import { DocumentedCommand } from './help/documented-command.ts';
+import { helpPageOf } from './help/help-page.ts';
+import { helpText } from './help/help-text.ts';
 import type { CliIo } from './io.ts';
 import { typedEnvironment, typedPath } from '../options/typed.ts';
 import { addKey } from './commands/key.ts';
@@ -21,7 +24,7 @@ import { addQueue } from './commands/queue.ts';
 import { addRun } from './commands/run.ts';
 import { addRuns, addShortCuts } from './commands/runs.ts';
 import { addStatus } from './commands/status.ts';
-import { addUp, nodeOptionsHelp, type UpContext } from './commands/up.ts';
+import { addUp, nodeOptionsSection, type UpContext } from './commands/up.ts';
 import { addVersion } from './commands/version.ts';
 
 export interface MainInit {
@@ -54,53 +57,59 @@ export async function main({ argv, io: given, startNode }: MainInit): Promise<nu
  * Inserts the default command `up` if the arguments name no command, except for `--help` and
  * `--version`.
  */
-function withVerb(argv: readonly string[]): readonly string[] {
+export function withVerb(argv: readonly string[]): readonly string[] {
   const [first] = argv;
   const isAlone = first === '--help' || first === '-h' || first === '--version' || first === '-V';
   return first === undefined || (first.startsWith('-') && !isAlone) ? ['up', ...argv] : argv;
 }
 
-function buildProgram(context: UpContext): Command {
+/** The commands under their headings, in the order in which the help lists them. */
+const commandGroups: Readonly<
+  Record<string, readonly ((program: DocumentedCommand, context: UpContext) => void)[]>
+> = {
+  'Core commands': [addUp, addRun, addLogs, addStatus, addOpen],
+  'Pipeline and run commands': [addPipeline, addRuns, addModule, addQueue, addShortCuts],
+  'Cluster commands': [addNode, addKey, addCluster, addLog],
+  'Storage commands': [addBlob, addCache],
+  'Other commands': [addVersion],
+};
+
+export function buildProgram(context: UpContext): DocumentedCommand {
   const { io } = context;
-  const program = new Command('skein')
-    .description(
-      'A flock of equal machines that runs pipelines. Without a command a node is started.',
-    )
-    .version(VERSION, '-V, --version', 'version of Skein')
+  const program = new DocumentedCommand('skein')
+    .document({
+      summary: 'Run pipelines on a masterless cluster, with no database or queue server',
+      details: [
+        'Without a command, `skein` starts a node. Use `skein COMMAND --help` for the options and examples of a command.',
+      ],
+      sections: [nodeOptionsSection()],
+      examples: [
+        ['Start a node', 'skein'],
+        ['Run a pipeline and stream its output', 'skein run pipeline.yaml --logs'],
+        ['Open the web UI', 'skein open'],
+      ],
+    })
+    .version(VERSION, '-V, --version', 'Print the version of Skein')
+    .helpOption('-h, --help', 'Show this help')
     .exitOverride()
     .showSuggestionAfterError(true)
     .configureOutput({
       writeOut: (text) => io.stdout.write(text),
       writeErr: (text) => io.stderr.write(text),
+      getOutHelpWidth: () => io.stdout.columns,
+      getErrHelpWidth: () => io.stderr.columns,
       outputError: () => undefined,
     })
-    .addHelpText('after', () => `\n${nodeOptionsHelp()}`);
-  for (const add of [
-    addRun,
-    addRuns,
-    addShortCuts,
-    addLogs,
-    addLog,
-    addModule,
-    addQueue,
-    addNode,
-    addCluster,
-    addStatus,
-    addOpen,
-    addPipeline,
-    addBlob,
-    addCache,
-    addKey,
-    addVersion,
-  ])
-    add(program, context);
-  addUp(program, context);
-  for (const command of commandsOf(program)) readPaths(command, io);
+    .configureHelp({
+      formatHelp: (command, { helpWidth = io.stdout.columns }) =>
+        helpText(helpPageOf(command as DocumentedCommand), helpWidth),
+    });
+  for (const [heading, group] of Object.entries(commandGroups)) {
+    program.commandsGroup(heading);
+    for (const add of group) add(program, context);
+  }
+  for (const command of program.tree()) readPaths(command, io);
   return program;
-}
-
-function commandsOf(command: Command): Command[] {
-  return [command, ...command.commands.flatMap((each) => commandsOf(each))];
 }
 
 /**
@@ -124,9 +133,9 @@ function refuseKeys(argv: readonly string[]): void {
   if (flag === undefined) return;
   throw new SkeinError(
     'OPTION_INVALID',
-    `The cluster key is never taken from the command line (${flag.split('=')[0]}): every user of this machine could read it there`,
+    `The cluster key is not accepted on the command line (${flag.split('=')[0]}), because all users of this host could read it`,
     {
-      hint: `Set it in the environment, SKEIN_KEY=… ${programName()}, or name its file with --key-file FILE.`,
+      hint: `Set it in the environment (SKEIN_KEY=… ${programName()}), or use --key-file FILE.`,
     },
   );
 }
@@ -148,8 +157,8 @@ function commanderExit(io: CliIo, error: CommanderError): ExitCode {
       io,
       new SkeinError('OPTION_INVALID', `${message}${meant === '' ? '' : ` ${meant}`}`, {
         hint: message.startsWith("too many arguments for 'run'")
-          ? 'Parameters are given as `-p name=value`, with quotes around a value that has spaces.'
-          : 'Commands and flags are listed by `skein --help` and `skein COMMAND --help`.',
+          ? 'Pass parameters as `-p name=value`, and quote values that contain spaces.'
+          : 'Run `skein --help` or `skein COMMAND --help` to list the commands and options.',
       }),
     );
   }

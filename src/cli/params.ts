@@ -21,7 +21,7 @@ export interface ParamFlags {
 export function onlyOption(): Option {
   return new Option(
     '--only <module>',
-    'this module or item and what it needs, and no others; repeatable',
+    'Include only this module, or this `foreach` or matrix item, and its dependencies (repeatable)',
   ).argParser(collect);
 }
 
@@ -50,8 +50,8 @@ function splitParam(text: string): [string, string] {
   if (text.includes('\ufffd'))
     throw new SkeinError(
       'PARAM_INVALID',
-      `-p ${JSON.stringify(text.slice(0, 80))} holds bytes that are not UTF-8`,
-      { hint: 'Give it in a file with --params-file, saved as UTF-8.' },
+      `-p ${JSON.stringify(text.slice(0, 80))} is not valid UTF-8`,
+      { hint: 'Save the value in a UTF-8 file and pass it with --params-file.' },
     );
   if (equals > 0) return [text.slice(0, equals), text.slice(equals + 1)];
   throw new SkeinError(
@@ -71,7 +71,7 @@ async function readParamsFile(
           refuse(file, cause.message, cause),
         );
   if (bytes.byteLength > PARAMS_FILE_BYTES_MAX)
-    refuse(file, `it has more than ${PARAMS_FILE_BYTES_MAX} bytes`);
+    refuse(file, `it is larger than ${PARAMS_FILE_BYTES_MAX} bytes`);
   const text = textOf(bytes, file, 'PARAM_INVALID');
   const { readParamsText } = await import('../pipeline/text/params-text.ts');
   return readParamsText(text, file);

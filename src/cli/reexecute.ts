@@ -30,7 +30,7 @@ export function reexecute({ script, argv, problem }: ReexecuteInit): void {
   const binary = process.env[WRAPPED_VARIABLE] === undefined ? bundledNode(script) : undefined;
   if (binary === undefined) {
     process.stderr.write(
-      `${problem}: install a newer one, or \`npm install node@24\` in the folder of Skein\n`,
+      `${problem}: upgrade Node.js, or run \`npm install node@24\` in the Skein directory\n`,
     );
     process.exit(USAGE_EXIT_CODE);
   }

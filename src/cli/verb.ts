@@ -6,10 +6,12 @@ import { DURATION_FORM, parseDuration } from '../pipeline/text/units.ts';
 import { Client } from './client/client.ts';
 import { findEndpoints, type EndpointFlags } from './client/endpoints.ts';
 import type { ExitCode } from './exit-codes.ts';
+import type { DocumentedCommand } from './help/documented-command.ts';
 import { age } from './output/format.ts';
 import { line, type CliIo } from './io.ts';
 
 const STALE_MS_MIN = 3000;
+const CONNECTION_OPTIONS = 'Connection options';
 
 export interface VerbContext {
   readonly io: CliIo;
@@ -18,7 +20,7 @@ export interface VerbContext {
 }
 
 /** Adds a command to its parent. */
-export type AddVerb = (program: Command, context: VerbContext) => void;
+export type AddVerb = (program: DocumentedCommand, context: VerbContext) => void;
 
 /** Wraps a command's action so that its exit code is stored in the context. */
 export function action<A extends unknown[]>(
@@ -31,15 +33,22 @@ export function action<A extends unknown[]>(
 }
 
 /** Adds the options that select the node to connect to. */
-export function withNode(command: Command): Command {
+export function withNode<T extends Command>(command: T): T {
   return command
     .addOption(
       new Option(
         '--api <url>',
-        'HTTP address of a node; repeatable, the next one is asked when one is lost',
-      ).argParser(collect),
+        'Connect to the node at this HTTP address; repeat the option to add fallbacks',
+      )
+        .argParser(collect)
+        .helpGroup(CONNECTION_OPTIONS),
     )
-    .addOption(new Option('--data-dir <dir>', 'talk to the local node of this data directory'));
+    .addOption(
+      new Option(
+        '--data-dir <dir>',
+        'Connect to the local node that uses this data directory',
+      ).helpGroup(CONNECTION_OPTIONS),
+    );
 }
 
 export function clientFor(io: CliIo, flags: EndpointFlags): Client {
@@ -50,7 +59,7 @@ export function clientFor(io: CliIo, flags: EndpointFlags): Client {
     // Brief staleness is normal during an election and needs no warning.
     if (isTold || ageMs < STALE_MS_MIN) return;
     isTold = true;
-    line(io.stderr, `As of ${age(ageMs)} ago: this node hears no majority.`);
+    line(io.stderr, `This data is ${age(ageMs)} old: the node cannot reach a quorum.`);
   };
   return new Client({ endpoints: () => findEndpoints(flags, io), stale });
 }

@@ -16,6 +16,9 @@ export interface OptionDefinition {
    * Whether the flag can be repeated. The environment variable then takes a comma-separated list.
    */
   readonly repeatable?: boolean;
+  /** The heading under which the help lists the option. */
+  readonly group: 'Node' | 'Network' | 'HTTP' | 'Cluster' | 'Storage' | 'Logging';
+  /** The help text, which begins with a verb. */
   readonly meaning: string;
   /** The default value, as described in the help text. */
   readonly fallback: string;
@@ -23,221 +26,251 @@ export interface OptionDefinition {
 
 const optionDefinitions = [
   {
-    flag: 'bootstrap',
-    env: 'SKEIN_BOOTSTRAP',
-    value: 'ADDR',
-    repeatable: true,
-    fallback: 'none',
-    meaning:
-      'A node to dial first: a multiaddr, host:port or a DNS name (port 9000). Needed where mDNS does not reach.',
-  },
-  {
     flag: 'name',
     env: 'SKEIN_NAME',
     value: 'NAME',
-    fallback: 'HOSTNAME-<6 of the peer id>',
-    meaning: 'Name of this node, shown to people.',
+    group: 'Node',
+    fallback: 'the host name and 6 characters of the peer ID',
+    meaning: "Set the node's display name.",
   },
   {
     flag: 'label',
     env: 'SKEIN_LABEL',
     value: 'K[=V]',
     repeatable: true,
+    group: 'Node',
     fallback: 'none',
-    meaning: 'A label that modules may require.',
+    meaning: 'Add a label that modules can require.',
   },
   {
     flag: 'slots',
     env: 'SKEIN_SLOTS',
     value: 'N',
-    fallback: 'number of cores',
+    group: 'Node',
+    fallback: 'the number of cores',
     meaning:
-      'Cpu slots offered to modules, 0 to 65536. 0: this node leads and stores but executes nothing.',
-  },
-  {
-    flag: 'data-dir',
-    env: 'SKEIN_DATA_DIR',
-    value: 'DIR',
-    fallback: '$XDG_DATA_HOME/skein/<first free slot>',
-    meaning: 'Where the log, snapshots and node key live. One process per folder.',
-  },
-  {
-    flag: 'p2p-host',
-    env: 'SKEIN_P2P_HOST',
-    value: 'IP',
-    repeatable: true,
-    fallback: 'all addresses',
-    meaning:
-      'Address on which other nodes are heard, and which they are told. `0.0.0.0` is all IPv4 addresses, `::` all IPv6 ones.',
-  },
-  {
-    flag: 'p2p-port',
-    env: 'SKEIN_P2P_PORT',
-    value: 'PORT',
-    fallback: '9000, or the next free one',
-    meaning:
-      'TCP port for other nodes. 0: any free one. A port that was asked for and is busy is an error.',
-  },
-  {
-    flag: 'http-port',
-    env: 'SKEIN_HTTP_PORT',
-    value: 'PORT',
-    fallback: '8080, or the next free one',
-    meaning:
-      'TCP port of the HTTP API. 0: any free one. A port that was asked for and is busy is an error.',
-  },
-  {
-    flag: 'http-host',
-    env: 'SKEIN_HTTP_HOST',
-    value: 'HOST',
-    fallback: '127.0.0.1',
-    meaning:
-      'Address on which HTTP listens. Anything but loopback opens the API to the network, for whoever has the token.',
-  },
-  {
-    flag: 'http-allow-host',
-    env: 'SKEIN_HTTP_ALLOW_HOST',
-    value: 'NAME',
-    repeatable: true,
-    fallback: 'none',
-    meaning:
-      'A further name by which HTTP requests may call this node, such as that of a proxy in front of it.',
-  },
-  {
-    flag: 'http-token-file',
-    env: 'SKEIN_HTTP_TOKEN_FILE',
-    value: 'FILE',
-    fallback:
-      'http.token beside the cluster key, or in the data directory if that key is in SKEIN_KEY',
-    meaning:
-      'File of the token that HTTP over TCP asks of other users and machines; made at the first start.',
-  },
-  {
-    flag: 'no-mdns',
-    env: 'SKEIN_NO_MDNS',
-    fallback: 'mDNS is on',
-    meaning: 'Neither announce nor look for nodes by multicast DNS.',
-  },
-  {
-    flag: 'no-vote',
-    env: 'SKEIN_NO_VOTE',
-    fallback: 'may vote',
-    meaning: 'Never store the log nor vote: a plain worker.',
-  },
-  {
-    flag: 'takeover',
-    env: 'SKEIN_TAKEOVER',
-    value: 'WHEN',
-    fallback: 'two',
-    meaning:
-      'What to do when the majority of the voters is out of reach. two: the second of two machines goes on with all runs, a part of a larger cluster takes new ones and leaves the others alone. always: goes on with all. never: waits.',
-  },
-  {
-    flag: 'fence',
-    env: 'SKEIN_FENCE_COMMAND',
-    value: 'COMMAND',
-    fallback: 'people say it: skein node vouch',
-    meaning:
-      'Command that makes sure that a lost machine is off, and ends with 0 when it is; it finds $SKEIN_FENCED_NODE, $SKEIN_FENCED_ID and $SKEIN_FENCED_ADDRESSES.',
-  },
-  {
-    flag: 'cluster-name',
-    env: 'SKEIN_CLUSTER_NAME',
-    value: 'NAME',
-    fallback: 'skein',
-    meaning: 'Nodes of different cluster names never join each other.',
-  },
-  {
-    flag: 'key-file',
-    env: 'SKEIN_KEY_FILE',
-    value: 'FILE',
-    fallback: '$XDG_CONFIG_HOME/skein/cluster.key',
-    meaning: 'File of the cluster key; made at the first start.',
+      'Offer this many CPU slots to modules, from 0 to 65536. With 0, the node can still lead and store data but runs no modules.',
   },
   {
     flag: 'tool',
     env: 'SKEIN_TOOL',
     value: 'NAME',
     repeatable: true,
+    group: 'Node',
     fallback: 'none',
     meaning:
-      'A program to look for at the start, so that `node view` names it; those that runs require are found anyway.',
+      'Detect this program at startup, so that `node view` lists it. Programs that runs require are detected automatically.',
   },
   {
-    flag: 'profile',
-    env: 'SKEIN_PROFILE',
-    value: 'NAME',
-    fallback: 'default',
-    meaning: 'Timing: wired, default, wifi or test. All nodes of a cluster should use the same.',
+    flag: 'bootstrap',
+    env: 'SKEIN_BOOTSTRAP',
+    value: 'ADDR',
+    repeatable: true,
+    group: 'Network',
+    fallback: 'none',
+    meaning:
+      'Join the cluster through the node at this address: a multiaddr, host:port, or a DNS name (port 9000). Required where mDNS is not available.',
+  },
+  {
+    flag: 'p2p-host',
+    env: 'SKEIN_P2P_HOST',
+    value: 'IP',
+    repeatable: true,
+    group: 'Network',
+    fallback: 'all addresses',
+    meaning:
+      'Listen for other nodes on this address, and advertise it to them. `0.0.0.0` means all IPv4 addresses, and `::` all IPv6 addresses.',
+  },
+  {
+    flag: 'p2p-port',
+    env: 'SKEIN_P2P_PORT',
+    value: 'PORT',
+    group: 'Network',
+    fallback: '9000, or the next free port',
+    meaning:
+      'Listen for other nodes on this TCP port, and fail if it is in use. 0 picks any free port.',
   },
   {
     flag: 'announce',
     env: 'SKEIN_ANNOUNCE',
     value: 'ADDR',
     repeatable: true,
-    fallback: 'addresses of the interfaces',
+    group: 'Network',
+    fallback: 'the addresses of the network interfaces',
     meaning:
-      'Address told to other nodes instead of the detected ones, e.g. the host of a container.',
+      "Advertise this address to other nodes instead of the detected ones, for example the address of a container's host.",
+  },
+  {
+    flag: 'no-mdns',
+    env: 'SKEIN_NO_MDNS',
+    group: 'Network',
+    fallback: 'mDNS is on',
+    meaning: 'Disable node discovery by multicast DNS.',
+  },
+  {
+    flag: 'http-host',
+    env: 'SKEIN_HTTP_HOST',
+    value: 'HOST',
+    group: 'HTTP',
+    fallback: '127.0.0.1',
+    meaning:
+      'Serve the HTTP API and web UI on this address. Any address other than loopback exposes them to everyone on the network who has the token.',
+  },
+  {
+    flag: 'http-port',
+    env: 'SKEIN_HTTP_PORT',
+    value: 'PORT',
+    group: 'HTTP',
+    fallback: '8080, or the next free port',
+    meaning:
+      'Serve the HTTP API and web UI on this TCP port, and fail if it is in use. 0 picks any free port.',
+  },
+  {
+    flag: 'http-allow-host',
+    env: 'SKEIN_HTTP_ALLOW_HOST',
+    value: 'NAME',
+    repeatable: true,
+    group: 'HTTP',
+    fallback: 'none',
+    meaning: 'Accept this additional name in the Host header, for example that of a reverse proxy.',
+  },
+  {
+    flag: 'http-token-file',
+    env: 'SKEIN_HTTP_TOKEN_FILE',
+    value: 'FILE',
+    group: 'HTTP',
+    fallback: 'http.token next to the cluster key, or in the data directory if SKEIN_KEY is set',
+    meaning:
+      'Read the HTTP token from this file, which is created at the first start. Other users and hosts need the token.',
+  },
+  {
+    flag: 'cluster-name',
+    env: 'SKEIN_CLUSTER_NAME',
+    value: 'NAME',
+    group: 'Cluster',
+    fallback: 'skein',
+    meaning: 'Join only nodes with this cluster name.',
+  },
+  {
+    flag: 'key-file',
+    env: 'SKEIN_KEY_FILE',
+    value: 'FILE',
+    group: 'Cluster',
+    fallback: '$XDG_CONFIG_HOME/skein/cluster.key',
+    meaning: 'Read the cluster key from this file, which is created at the first start.',
+  },
+  {
+    flag: 'no-vote',
+    env: 'SKEIN_NO_VOTE',
+    group: 'Cluster',
+    fallback: 'the node may vote',
+    meaning: 'Run as a worker only, which never votes or stores the Raft log.',
+  },
+  {
+    flag: 'takeover',
+    env: 'SKEIN_TAKEOVER',
+    value: 'WHEN',
+    group: 'Cluster',
+    fallback: 'two',
+    meaning:
+      'Choose what happens when a majority of the voters is unreachable. `two`: in a two-node cluster the remaining node takes over all runs, while a minority of a larger cluster accepts only new runs. `always`: take over all runs. `never`: wait for a quorum.',
+  },
+  {
+    flag: 'fence',
+    env: 'SKEIN_FENCE_COMMAND',
+    value: 'COMMAND',
+    group: 'Cluster',
+    fallback: 'none; confirm with `skein node vouch`',
+    meaning:
+      'Run this command to ensure that an unreachable node is off. It must exit with 0 once the node is off, and receives $SKEIN_FENCED_NODE, $SKEIN_FENCED_ID and $SKEIN_FENCED_ADDRESSES.',
+  },
+  {
+    flag: 'profile',
+    env: 'SKEIN_PROFILE',
+    value: 'NAME',
+    group: 'Cluster',
+    fallback: 'default',
+    meaning:
+      'Select the timing profile: `wired`, `default`, `wifi` or `test`. Use the same profile on all nodes.',
+  },
+  {
+    flag: 'data-dir',
+    env: 'SKEIN_DATA_DIR',
+    value: 'DIR',
+    group: 'Storage',
+    fallback: '$XDG_DATA_HOME/skein/N, with the first N not in use',
+    meaning:
+      'Store the Raft log, snapshots and node key in this directory. Each node needs its own.',
   },
   {
     flag: 'blob-retention',
     env: 'SKEIN_BLOB_RETENTION',
     value: 'TIME',
+    group: 'Storage',
     fallback: '7d',
     meaning:
-      'How long files are kept after their last use and the end of the last run that refers to them.',
+      'Keep files this long after their last use and after the last run that refers to them has finished.',
   },
   {
     flag: 'blob-quota',
     env: 'SKEIN_BLOB_QUOTA',
     value: 'SIZE',
+    group: 'Storage',
     fallback: '80%',
     meaning:
-      'Room for files: a size such as 200GiB, or a share of the disk such as 50%. Beyond it goes what was used least recently and no live run needs. Of the disk 5 % (10 GiB at most) stay free in any case.',
+      'Limit the disk space for files to a size such as 200GiB, or a share of the disk such as 50%. Least recently used files that no active run needs are evicted first. 5% of the disk, up to 10 GiB, always stays free.',
   },
   {
     flag: 'cache-quota',
     env: 'SKEIN_CACHE_QUOTA',
     value: 'SIZE',
+    group: 'Storage',
     fallback: '10GiB',
     meaning:
-      'What folders that runs keep for later ones (`cache: { key, paths }`) may take together. Beyond it goes what was used least recently.',
+      'Limit the total size of dependency caches (`cache: { key, paths }`). Least recently used caches are evicted first.',
   },
   {
     flag: 'blob-bandwidth',
     env: 'SKEIN_BLOB_BANDWIDTH',
     value: 'SIZE',
+    group: 'Storage',
     fallback: 'no limit',
-    meaning: 'Bytes of files a second that this node sends to others, such as 10MB.',
+    meaning:
+      'Limit the bytes per second of files that this node sends to other nodes, such as 10MB.',
   },
   {
     flag: 'log-level',
     env: 'SKEIN_LOG_LEVEL',
     value: 'LEVEL',
+    group: 'Logging',
     fallback: 'info',
-    meaning: 'debug, info, warn or error.',
+    meaning: 'Set the minimum log level: `debug`, `info`, `warn` or `error`.',
   },
   {
     flag: 'log-format',
     env: 'SKEIN_LOG_FORMAT',
     value: 'FORMAT',
-    fallback: 'pretty on a terminal, else json',
-    meaning: 'pretty or json (one object a line).',
+    group: 'Logging',
+    fallback: 'pretty on a terminal, otherwise json',
+    meaning: 'Set the log format: `pretty`, or `json` for one object per line.',
   },
   {
     flag: '',
     env: 'SKEIN_KEY',
     value: 'KEY',
-    fallback: 'from the key file',
-    meaning: 'The cluster key itself. Only from the environment, never on the command line.',
+    group: 'Cluster',
+    fallback: 'read from the key file',
+    meaning:
+      'Use this cluster key instead of the key file. It is never accepted on the command line.',
   },
   {
     flag: '',
     env: 'SKEIN_HTTP_TOKEN',
     value: 'TOKEN',
-    fallback: 'from the token file',
+    group: 'HTTP',
+    fallback: 'read from the token file',
     meaning:
-      'The token itself (at least 16 characters). When it is set, HTTP over TCP asks everybody for it, the own user too. The unix socket needs none.',
+      "Require this token (at least 16 characters) for all HTTP requests over TCP, even from the node's own user. The Unix socket needs no token.",
   },
 ] as const satisfies readonly OptionDefinition[];
 

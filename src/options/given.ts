@@ -20,7 +20,7 @@ const isPort = (value: unknown): boolean =>
 
 const text: Kind = ['a string', isText];
 const texts: Kind = ['a list of strings', (value) => Array.isArray(value) && value.every(isText)];
-const amount: Kind = ['a number from 0', isAmount];
+const amount: Kind = ['a non-negative number', isAmount];
 const flag: Kind = ['true or false', isFlag];
 const port: Kind = ['{ port: 0 to 65535, fixed: true or false }', isPort];
 const any: Kind = ['an object', (value) => typeof value === 'object' && value !== null];

@@ -112,11 +112,15 @@ export function checkTiming(timing: Timing): void {
     'electionMs',
     'the planner lease has to end before another leader can be elected',
   );
-  below('keepaliveMs', 'sessionTtlMs', 'a session must outlive the pause between two keepalives');
+  below(
+    'keepaliveMs',
+    'sessionTtlMs',
+    'a session must last longer than the interval between keepalives',
+  );
   below(
     'selfFenceMs',
     'sessionTtlMs',
-    'a worker must stop its effectful modules before they are given to another one',
+    'a worker must stop its effectful modules before they are reassigned',
   );
-  below('electionMs', 'stalledMs', 'a cell is not stalled while it still elects');
+  below('electionMs', 'stalledMs', 'a cell must not count as stalled during an election');
 }

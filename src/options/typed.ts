@@ -40,7 +40,7 @@ export function typedPath(text: string, origin: string, env: Environment): strin
     throw invalid(
       origin,
       text,
-      'a path as it is: no shell replaces names of users and variables here, only ~/ is understood',
+      'a literal path: ~/ is expanded here, but ~user and $VARIABLE are not',
     );
   return inHome(text, env['HOME'] ?? homedir());
 }

@@ -69,7 +69,7 @@ export function parseBandwidth(text: string, origin: string): number {
     throw invalid(
       origin,
       text,
-      `${SIZE_FORM} (a second, ${BLOB_BANDWIDTH_MIN / 1024} KiB at least; 0B = no limit)`,
+      `${SIZE_FORM} (per second; at least ${BLOB_BANDWIDTH_MIN / 1024} KiB, or 0B for no limit)`,
     );
   return bytes;
 }
@@ -114,17 +114,9 @@ export function parseLabel(text: string, origin: string): readonly [string, stri
 /** Parses an IP address to listen on. Host names are rejected, because their address can change. */
 export function parseIp(text: string, origin: string): string {
   if (/^fe[89ab]/i.test(text) && isIP(text) === 6 && !text.includes('%'))
-    throw invalid(
-      origin,
-      text,
-      `followed by the network card that has this address, such as ${text}%eth0`,
-    );
+    throw invalid(origin, text, `followed by its network interface, such as ${text}%eth0`);
   if (isIP(text) !== 0) return text.replace(/^[^%]*/, (address) => address.toLowerCase());
-  throw invalid(
-    origin,
-    text,
-    'an IP address of this machine, such as 192.168.1.5, 127.0.0.1 or ::',
-  );
+  throw invalid(origin, text, 'an IP address of this host, such as 192.168.1.5, 127.0.0.1 or ::');
 }
 
 const TOKEN_LENGTH_MIN = 16;
@@ -154,7 +146,7 @@ export function parseAddress(text: string, origin: string): string {
     throw invalid(
       origin,
       text,
-      `${expected}; not a URL: nodes speak libp2p on their p2p port, not HTTP`,
+      `${expected}; a URL does not work, because nodes connect to each other's p2p port, not over HTTP`,
     );
   const bracketed = /^\[([^\]]+)\](?::(\d+))?$/.exec(trimmed);
   const plain =
@@ -176,7 +168,7 @@ export function parseAddress(text: string, origin: string): string {
 /** Validates a host name as it appears in a Host header, without the port. */
 export function parseHostName(text: string, origin: string): string {
   if (isHostName(text)) return text.toLowerCase();
-  throw invalid(origin, text, 'a host name without port, such as skein.example.org');
+  throw invalid(origin, text, 'a host name without a port, such as skein.example.org');
 }
 
 function isHostName(host: string): boolean {

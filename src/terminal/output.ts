@@ -50,6 +50,12 @@ export class TerminalOutput {
     return this.#stream.isTTY === true;
   }
 
+  /** The width of the terminal, or 80 if it is unknown. */
+  get columns(): number {
+    const { columns = 0 } = this.#stream;
+    return this.isTTY && columns > 0 ? columns : 80;
+  }
+
   /** Writes text for people. It is sanitised even in a pipe, which often ends at a terminal. */
   write(text: string): void {
     this.#stream.write(render(text));

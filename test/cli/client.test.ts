@@ -1,4 +1,7 @@
-/** The client when nodes refuse, vanish, or are no nodes. */
+/**
+ * Tests the client against nodes that refuse requests or disappear, and against servers that are
+ * not nodes.
+ */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
@@ -51,7 +54,7 @@ test('a node that takes the connection and drops it is starting: it is asked aga
   left = Infinity;
   await assert.rejects(
     new Client({ endpoints: () => [starting], patienceMs: 10 }).get('/x'),
-    /it closed the connection, it may be starting or stopping/,
+    /connection closed, the node may be starting or stopping/,
   );
 });
 
@@ -94,12 +97,12 @@ test('what is no node is said to be none', async (t) => {
   const answers: [RequestListener, RegExp][] = [
     [
       (_request, response) => void response.end('<html>hello'),
-      /no node of Skein: its answer is not JSON \("<html>hello"\)/,
+      /not a Skein node: its response is not JSON \("<html>hello"\)/,
     ],
     [(_request, response) => void response.writeHead(404).end('<html>'), /not JSON/],
     [
       (_request, response) => void response.writeHead(500).end('{"detail":"boom"}'),
-      /status 500\): boom/,
+      /status 500: boom/,
     ],
     [(_request, response) => void response.writeHead(500).end('null'), /status 500/],
     [(_request, response) => void response.writeHead(400).end('{"code":"toString"}'), /status 400/],
@@ -122,7 +125,7 @@ test('a node that does not answer in time is passed over', async (t) => {
   );
   await assert.rejects(
     new Client({ endpoints: () => [hanging], requestMs: 30 }).get('/x'),
-    /no answer in time/,
+    /the request timed out/,
   );
 });
 
@@ -147,7 +150,7 @@ test('a file whose connection breaks is the fault of the network, and said so [f
     content.toArray(),
     (error) =>
       isSkeinError(error, 'API_UNREACHABLE') &&
-      error.message.startsWith('The connection broke in the middle of a file'),
+      error.message.startsWith('The connection broke during a download'),
   );
 });
 
@@ -223,7 +226,7 @@ test('a file is not given up because its reader is slow, though it is when the n
     new Client({ endpoints: () => [silent], requestMs: 1000 })
       .download('/x')
       .then((file) => file.toArray()),
-    /The connection broke in the middle of a file \(no answer in time\)/,
+    /The connection broke during a download \(the request timed out\)/,
   );
 });
 
@@ -247,9 +250,9 @@ test('whoever has nothing to send yet is waited for; a node that takes nothing, 
   for (const node of [deaf, mute])
     await assert.rejects(
       upload(node, Readable.from([Buffer.alloc(32 * 1024 * 1024)])),
-      /The connection broke while a file was sent \(no answer in time\)/,
+      /The connection broke during an upload \(the request timed out\)/,
     );
-  await assert.rejects(upload(mute, Readable.from(slowly())), /no answer in time/);
+  await assert.rejects(upload(mute, Readable.from(slowly())), /the request timed out/);
 });
 
 test('a request is repeated after a 429 only if the node marks it as retryable', async (t) => {

@@ -1,4 +1,6 @@
-/** `skein runs download`: each file where it belongs, and errors that say whose they are. */
+/**
+ * Tests that `skein runs download` puts each file at the right path, and that errors name the file.
+ */
 import assert from 'node:assert/strict';
 import {
   mkdirSync,
@@ -27,7 +29,7 @@ async function left(text: string, kind: 'file' | 'program' = 'file'): Promise<Fi
   return { kind, cid, name: 'file.txt', size, count: 1 };
 }
 
-/** Each module has left its own name. */
+/** Each module's artifact contains the module's name. */
 async function finished(t: TestContext, ...modules: string[]): Promise<TestBed> {
   const bed = new TestBed(t);
   const { api } = await bed.serve(new FakeNode());
@@ -73,7 +75,7 @@ test('modules whose names would be one folder have a folder each, and none is wh
   const bed = await finished(t, 'a/b', 'a_b', 'run.json', 'tool', '@x:y');
   const { code, stdout, stderr } = await bed.run(['runs', 'download', '7f01', '--out', 'got']);
   assert.equal(code, 0, stderr);
-  assert.match(stdout, /^5 files, 22 B, and run\.json in /);
+  assert.match(stdout, /^Downloaded 5 files \(22 B\) and run\.json to /);
   const got = join(bed.home, 'got');
   assert.deepEqual(readdirSync(got).toSorted(), [
     '@x:y',
@@ -101,7 +103,7 @@ test('modules whose names would be one folder have a folder each, and none is wh
     (JSON.parse(readFileSync(join(got, 'run.json'), 'utf8')) as { phase: string }).phase,
     'succeeded',
   );
-  // The same folder as before, though the other module is not asked for.
+  // The directory is the same as before, although the other module was not requested.
   assert.equal(
     (await bed.run(['runs', 'download', '7f01', '--out', 'one', '--module', 'a_b'])).code,
     0,
@@ -114,9 +116,9 @@ test('what cannot be written is exit 2 with its name, and leaves nothing half wr
   writeFileSync(join(bed.home, 'file'), '');
   mkdirSync(join(bed.home, 'got', 'run.json'), { recursive: true });
   for (const [out, says] of [
-    ['file', /^error OPTION_INVALID: .*file is there and is no folder/],
-    ['file/below', /file is there and is no folder/],
-    ['got', /got.run\.json is a folder, which no file replaces/],
+    ['file', /^error OPTION_INVALID: .*file exists and is not a directory/],
+    ['file/below', /file exists and is not a directory/],
+    ['got', /got.run\.json is a directory/],
   ] as const) {
     const { code, stdout, stderr } = await bed.run(['runs', 'download', '7f01', '--out', out]);
     assert.deepEqual([code, stdout], [2, ''], stderr);
@@ -177,7 +179,7 @@ test('names of any length that a disk can have, and what says how far they are, 
       stderr
         .trim()
         .split('\n')
-        .every((each) => each.includes(' are here')),
+        .every((each) => each.includes(': fetched ')),
     stderr,
   );
 });
@@ -189,7 +191,7 @@ test('files that do not come together in time come one by one', async (t) => {
   );
   const { code, stdout, stderr } = await bed.run(['runs', 'download', '7f01', '--out', 'got']);
   assert.equal(code, 0, stderr);
-  assert.match(stdout, /^3 files/);
+  assert.match(stdout, /^Downloaded 3 files/);
   for (const name of ['a', 'b', 'c'])
     assert.equal(readFileSync(join(bed.home, 'got', name, 'out', 'file.txt'), 'utf8'), name);
 });
@@ -201,8 +203,8 @@ test('a place where no file can be is refused before anything is fetched, and - 
   mkdirSync(join(bed.home, 'folder'));
   const fetched = t.mock.method(sharedBlobs(), 'fetch');
   for (const [out, says] of [
-    ['folder', /folder is a folder, which no file replaces: name a file in it/],
-    ['none/file', /file could not be written: .*none is no folder/],
+    ['folder', /folder is a directory; give the path of a file/],
+    ['none/file', /file could not be written: .*none is not a directory/],
   ] as const) {
     const { code, stderr } = await bed.run(['blob', 'get', cid, '--out', out]);
     assert.equal(code, 2, stderr);
@@ -225,10 +227,7 @@ test(
     await once(socket, 'listening');
     const { code, stderr } = await bed.run(['blob', 'get', cid, '--out', 'socket']);
     assert.equal(code, 2, stderr);
-    assert.match(
-      stderr,
-      /^error OPTION_INVALID: .*socket is there and is no file: it is not replaced/,
-    );
+    assert.match(stderr, /^error OPTION_INVALID: .*socket exists and is not a regular file/);
     assert.ok(statSync(join(bed.home, 'socket')).isSocket());
   },
 );
@@ -246,13 +245,15 @@ test('blob verify goes on when the node removes what it has listed', async (t) =
   const all = await bed.run(['blob', 'verify']);
   assert.deepEqual(
     [all.code, all.stdout],
-    [1, `${listed.length - 2} of ${listed.length - 1} blobs are whole\n`],
+    [1, `${listed.length - 2} of ${listed.length - 1} blobs are intact\n`],
   );
-  assert.equal(all.stderr, `${damaged} was damaged and is removed from this node\n`);
+  assert.equal(all.stderr, `${damaged} was corrupt and has been removed from this node\n`);
   assert.match((await bed.run(['blob', 'verify', gone])).stderr, /^error BLOB_NOT_FOUND/);
 });
 
-/** A run whose module has left one file, too large for a pack, as each of these outputs. */
+/**
+ * Creates a run whose module has the same file, too large for a batch, as each of these outputs.
+ */
 async function leftLarge(
   t: TestContext,
   ...outputs: string[]
@@ -283,7 +284,7 @@ function endless(first: Uint8Array): Readable {
 
 test('Ctrl-C ends it, and nothing stays of a file that was on its way', async (t) => {
   const { bed, bytes, cid } = await leftLarge(t, 'large');
-  // The last byte never comes.
+  // The last byte is never sent.
   t.mock.method(sharedBlobs(), 'read', () => endless(bytes.subarray(1)));
   const out = join(bed.home, 'got');
   const partsIn = (folder: string): string[] =>
@@ -299,7 +300,7 @@ test('Ctrl-C ends it, and nothing stays of a file that was on its way', async (t
     const running = bed.start(argv);
     const state = { over: false };
     void running.done.then(() => (state.over = true));
-    // Of run.json there may be one for a moment.
+    // A temporary file for run.json may exist briefly.
     const below = argv[0] === 'runs' ? 'a' : '';
     while (!partsIn(out).some((name) => name.startsWith(below)) && !state.over)
       await new Promise((resolve) => setTimeout(resolve, 5));
@@ -320,7 +321,7 @@ test('one file that cannot be written ends it, however long the others would tak
     mkdirSync(join(bed.home, 'got', 'a', output, 'large'), { recursive: true });
   const { code, stderr } = await bed.run(['runs', 'download', '7f01', '--out', 'got']);
   assert.equal(code, 2);
-  assert.match(stderr, /large is a folder, which no file replaces/);
+  assert.match(stderr, /large is a directory/);
 });
 
 test('files come as their module left them: modes, times, links, empty folders', async (t) => {
@@ -376,7 +377,7 @@ test('what was changed since the last download is kept under another name', asyn
   writeFileSync(join(got, 'run.json'), '{"runId":"mine"}');
   const { code, stderr } = await download();
   assert.equal(code, 0, stderr);
-  assert.match(stderr, /file\.txt was there: it is file\.txt\.~1~ now\n/);
+  assert.match(stderr, /file\.txt already existed and was renamed to file\.txt\.~1~\n/);
   const text = (name: string): string => readFileSync(join(got, name), 'utf8');
   assert.deepEqual(
     [text('a/out/file.txt'), text('a/out/file.txt.~1~'), text('run.json.~1~')],
@@ -394,7 +395,7 @@ test('when the connection breaks the rest of a file is asked for', async (t) => 
     const { range } = request.headers;
     ranges.push(range);
     const from = Number(/\d+/.exec(range ?? '')?.[0] ?? 0);
-    // The second one knows no parts, as earlier versions.
+    // The second server ignores the Range header, as older nodes do.
     const isPart = from > 0 && ranges.length !== 2;
     response.writeHead(isPart ? 206 : 200, {
       'content-length': whole.length - (isPart ? from : 0),

@@ -1,4 +1,4 @@
-/** Files that the command line sends along with a run: read here, put on the node that it talks to. */
+/** Tests that file parameters are read locally and uploaded to the node. */
 import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -132,7 +132,7 @@ test('a node of an earlier version gets a run without what it does not know', as
   const bed = withFiles(new TestBed(t));
   const api = new FakeNode();
   const submit = api.submit.bind(api);
-  // As the checks of the third release answer.
+  // Reject the request as a node of the third release does.
   t.mock.method(api, 'submit', async (...[spec, options]: Parameters<typeof submit>) => {
     const [key] = /"(?:names|graceMs)":|"written":"/.exec(JSON.stringify(spec.modules)) ?? [];
     if (key !== undefined)

@@ -1,4 +1,6 @@
-/** Following a run: lines, events, the live block, the summary, Ctrl-C, timeouts, a node lost on the way. */
+/**
+ * Tests following a run: lines, events, the live block, the summary, Ctrl-C, timeouts and failover.
+ */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -77,7 +79,7 @@ test('a failed run: exit 1, the end of its output, nothing that steers the termi
   const lines = stdout.split('\n');
   assert.deepEqual(lines.slice(1, 9), [
     '00:00:00 FetchData started on node1',
-    '00:00:00 FetchData waits again: node1 was lost',
+    '00:00:00 FetchData requeued: node1 was lost',
     '00:00:00 FetchData started on node2 (attempt 2)',
     '00:00:00 FetchData failed on node2 (attempt 2): exit code 3',
     '00:00:00 ProcessData skipped: FetchData failed',
@@ -164,7 +166,7 @@ test('Ctrl-C detaches and prints how to watch; the run goes on', async (t) => {
   watching.signal();
   const { code, stderr } = await watching.done;
   assert.equal(code, 130);
-  assert.match(stderr, /Detached; the run goes on. Watch it: skein runs watch 7f01\n/);
+  assert.match(stderr, /Detached; the run continues. Watch it: skein runs watch 7f01\n/);
   assert.equal((await api.run(runId)).phase, 'queued');
   assert.equal(api.watcherCount, 0);
 });
@@ -190,7 +192,7 @@ test('--timeout is exit 124 and leaves the run alone', async (t) => {
   await api.submit(fakeSpec());
   const { code, stderr } = await bed.run(['runs', 'watch', '7f01', '--timeout', '50ms']);
   assert.equal(code, 124);
-  assert.match(stderr, /Not done in time; the run goes on/);
+  assert.match(stderr, /Timed out; the run continues/);
   assert.equal((await api.run('7f01')).phase, 'queued');
 });
 
@@ -207,8 +209,8 @@ test('--place-timeout is exit 5 and says why nothing is placed', async (t) => {
     '60ms',
   ]);
   assert.equal(code, 5);
-  assert.match(stdout, /waits: FetchData: no node has the label gpu/);
-  assert.match(stderr, /No node can take it: FetchData: no node has the label gpu/);
+  assert.match(stdout, /waiting: FetchData: no node has the label gpu/);
+  assert.match(stderr, /No module could be scheduled: FetchData: no node has the label gpu/);
 });
 
 test('a node that answers slowly is asked for the reasons once at a time', async (t) => {
@@ -236,13 +238,16 @@ test('the same reason a moment later is not said again', async (t) => {
   api.module(runId, 'FetchData', 'ready', { note: 'next attempt in 9 s' });
   const watching = bed.start(['runs', 'watch', '7f01', '--place-timeout', '150ms']);
   await watching.saw(/4 modules/);
-  // Something happened, so the first look at the reasons is not the last.
+  // After this event, the client must request the reasons again.
   api.module(runId, 'ValidateEnvironment', 'skipped');
-  await watching.saw(/waits: FetchData: next attempt in 9 s/);
+  await watching.saw(/waiting: FetchData: next attempt in 9 s/);
   api.module(runId, 'FetchData', 'ready', { note: 'next attempt in 8 s' });
   assert.equal((await watching.done).code, 5);
-  assert.equal(watching.stdout().match(/waits:/g)?.length, 1);
-  assert.match(watching.stderr(), /No node can take it: FetchData: next attempt in [89] s/);
+  assert.equal(watching.stdout().match(/waiting:/g)?.length, 1);
+  assert.match(
+    watching.stderr(),
+    /No module could be scheduled: FetchData: next attempt in [89] s/,
+  );
 });
 
 test('a second copy of a module is told, and its events are in jsonl', async (t) => {
@@ -275,9 +280,9 @@ test('a run that is paused while it is followed', async (t) => {
   await watching.saw(/4 modules/);
   api.now += 1000;
   await api.pause(runId, 'disk is full');
-  await watching.saw(/paused \(disk is full\): nothing new is executed until it is resumed\n/);
+  await watching.saw(/paused \(disk is full\): no new modules start until the run is resumed\n/);
   await api.resume(runId);
-  await watching.saw(/goes on\n/);
+  await watching.saw(/^resumed\n/m);
   api.finish(runId, 'succeeded');
   assert.equal((await watching.done).code, 0);
 });
@@ -305,7 +310,7 @@ test('when the node is lost, following goes on at another local one, with nothin
 test('what no event told is read from the whole run at the end', async (t) => {
   const bed = new TestBed(t);
   const api = new FakeNode();
-  // A node that gives no history: as after a restart.
+  // This node replays no history, as after a restart.
   api.watch = () => () => undefined;
   await bed.serve(api);
   const { runId } = await api.submit(fakeSpec());
@@ -332,7 +337,10 @@ test('a run of 5,000 modules: its past and its end come whole, though they come 
   assert.match(stdout, /Modules: 5000/);
 });
 
-/** `play` in one step: module by module would be quadratic in the fake. */
+/**
+ * Like `play`, but in one step, because updating each module separately is quadratic in the fake
+ * node.
+ */
 function playAll(api: FakeNode, runId: string): void {
   const common = {
     runId: runId as (typeof api.events)[number]['runId'],

@@ -1,4 +1,4 @@
-/** Values as people read them. */
+/** Tests the formatting of durations, sizes and names. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';

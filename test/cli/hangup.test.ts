@@ -1,4 +1,6 @@
-/** Goal: a program that was started with `nohup`, or by a script that ignores SIGHUP, knows it, though Node.js does not tell. */
+/**
+ * Tests that a process detects that it was started with `nohup` or by a script that ignores SIGHUP.
+ */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import test from 'node:test';

@@ -4,8 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Writable } from 'node:stream';
 import type { TestContext } from 'node:test';
-import type { CliIo, StopSignal } from '../../src/cli/io.ts';
-import { main } from '../../src/cli/main.ts';
+import type { DocumentedCommand } from '../../src/cli/help/documented-command.ts';
+import { processIo, type CliIo, type StopSignal } from '../../src/cli/io.ts';
+import { buildProgram, main } from '../../src/cli/main.ts';
 import type { Json } from '../../src/core/cell/spec/types.ts';
 import { listenHttp, type HttpListener } from '../../src/io/http/server/listen.ts';
 import { socketPathOf } from '../../src/io/paths.ts';
@@ -27,14 +28,17 @@ export interface CliOptions {
   readonly tty?: boolean;
   readonly startNode?: StartNode;
   readonly ignoresHangup?: boolean;
-  /** Wall clock. @default a minute after the fake node's start */
+  /**
+   * The wall clock of the command.
+   * @default a minute after the fake node's start
+   */
   readonly now?: () => number;
 }
 
 /** A command line that is running. */
 export interface Running {
   readonly done: Promise<CliResult>;
-  /** As if the signal arrived. */
+  /** Simulates the arrival of a signal. */
   signal(signal?: StopSignal): void;
   stdout(): string;
   stderr(): string;
@@ -63,7 +67,7 @@ export class TestBed {
     };
   }
 
-  /** Puts a node behind the socket of a slot, and on a free TCP port. */
+  /** Serves a fake node on the socket of a numbered data directory, and on a free TCP port. */
   async serve(
     api: FakeNode = new FakeNode(),
     slot = 0,
@@ -153,7 +157,13 @@ function sawEither(captures: readonly Capture[], pattern: RegExp): Promise<void>
   });
 }
 
-/** A pipeline file in the bed's folder. */
+/** Returns the program followed by all its commands, for tests of their definitions. */
+export function commandTree(): DocumentedCommand[] {
+  const startNode = () => Promise.reject(new Error('this test starts no node'));
+  return buildProgram({ io: processIo(false), startNode, exitCode: 0 }).tree();
+}
+
+/** The text of a pipeline with four modules. */
 export const fourModulesYaml = `name: four-modules
 params:
   crf: { type: integer, default: 23 }

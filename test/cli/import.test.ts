@@ -1,4 +1,4 @@
-/** Goal: a workflow that another engine recorded is imported, planned and submitted with three commands. */
+/** Tests that a workflow from another engine can be imported, planned and submitted. */
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -59,13 +59,13 @@ test('pipeline import writes to standard output, or to a file that is not replac
   assert.deepEqual(await bed.run(['pipeline', 'import', 'wf.json', '--scale', '0.5']), {
     code: 0,
     stdout: half,
-    stderr: `Imported 4 tasks with 4 needs\n${note}`,
+    stderr: `Imported 4 tasks with 4 dependencies\n${note}`,
   });
   const toFile = ['pipeline', 'import', 'wf.json', '--scale', '0.5', '--out', 'pipeline.yaml'];
   assert.deepEqual(await bed.run(toFile), {
     code: 0,
     stdout: '',
-    stderr: `Imported 4 tasks with 4 needs into pipeline.yaml\n${note}`,
+    stderr: `Imported 4 tasks with 4 dependencies into pipeline.yaml\n${note}`,
   });
   assert.equal((await bed.run([...toFile.slice(0, -1), '-'])).stdout, half);
   const out = join(bed.home, 'pipeline.yaml');
@@ -201,11 +201,14 @@ Imported 1 module from .github/workflows/part.yml (GitHub Actions) into part.yam
   );
   const printed = await bed.run(argv);
   assert.equal(printed.stdout, readFileSync(join(bed.home, 'ci.yaml'), 'utf8'));
-  assert.match(printed.stderr, /It uses part\.yaml: with --out FILE they are written beside it\n$/);
+  assert.match(
+    printed.stderr,
+    /The pipeline uses part\.yaml; pass --out FILE to write those files next to it\n$/,
+  );
   const again = await bed.run([...argv, '--out', 'ci.yaml']);
   assert.match(again.stderr, /OPTION_INVALID: --out \S+: the file exists/);
   assert.match(
     (await bed.run([...argv, '--scale', '2'])).stderr,
-    /--scale and --burn are for recorded/,
+    /--scale and --burn apply only to recorded/,
   );
 });

@@ -1,4 +1,7 @@
-/** Goal: the owner of a damaged log sees what is left of it, and has it back with one command; nothing is deleted on the way. */
+/**
+ * Tests that `log check` reports what is readable in a damaged log, and that `log recover` restores
+ * it without deleting anything.
+ */
 import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -61,7 +64,7 @@ class Machine {
     return readdirSync(this.dataDir).filter((name) => name.startsWith('log-set-aside-'));
   }
 
-  /** Of the runs in the log that the next start takes. */
+  /** The IDs of the runs in the log that the node would use at its next start. */
   ids(name = 'log'): string[] {
     const checked = checkLog(join(this.dataDir, name), this.nodeId);
     return [...checked.salvaged.state.runs.values()].map(({ runId }) => runId);
@@ -82,7 +85,7 @@ test('a damaged log is shown, and its node starts with what can be read after a 
   assert.equal(ids.length, 19);
   const shown = await machine.bed.run(['log', 'check']);
   assert.equal(shown.code, 1);
-  assert.match(shown.stdout, /damaged \(log-0+1, byte \d+: .*\n.*19 can be read, 19 of them live/);
+  assert.match(shown.stdout, /damaged \(log-0+1, byte \d+: .*\n.*19 readable, 19 of them active/);
   const data = JSON.parse((await machine.bed.run(['log', 'check', '-o', 'json'])).stdout);
   assert.deepEqual([data.state, data.runs, data.lost.entries], ['damaged', 19, 1]);
 
@@ -98,7 +101,7 @@ test('a damaged log is shown, and its node starts with what can be read after a 
   assert.equal(checkLog(join(machine.dataDir, 'log'), machine.nodeId).inspected.type, 'whole');
   assert.deepEqual(machine.ids(), ids, 'the runs have the ids that they had');
   assert.deepEqual(machine.stored(machine.aside[0]!), image, 'the damaged log is kept as it was');
-  assert.match((await machine.bed.run(['log', 'recover', '--yes'])).stdout, /This log is whole/);
+  assert.match((await machine.bed.run(['log', 'recover', '--yes'])).stdout, /The log is intact/);
 });
 
 test('a log that was set aside is put back, and the present one is set aside', async (t) => {
@@ -109,7 +112,7 @@ test('a log that was set aside is put back, and the present one is set aside', a
   const folder = join(machine.dataDir, 'log-set-aside-2026-01-01T00-00-00');
   const done = await machine.bed.run(['log', 'recover', folder, '--yes']);
   assert.equal(done.code, 0, done.stderr);
-  assert.match(done.stdout, /The present log, with 3 runs, is set aside/);
+  assert.match(done.stdout, /The current log, with 3 runs, will be set aside/);
   assert.deepEqual(machine.stored('log'), earlier);
   assert.deepEqual(
     machine.aside.map((name) => machine.stored(name)),
@@ -125,7 +128,7 @@ test('where others may have the log, they are named; by force it becomes a clust
     const before = machine.ids();
     const refused = await machine.bed.run(['log', 'recover', '--yes']);
     assert.equal(refused.code, 6);
-    assert.match(refused.stderr, /branta may have the whole log/);
+    assert.match(refused.stderr, /branta may have an intact copy of the log/);
     assert.deepEqual(machine.stored('log'), image);
     const forced = await machine.bed.run(['log', 'recover', '--yes', '--force']);
     assert.equal(forced.code, 0, forced.stderr);
@@ -140,8 +143,11 @@ test('where others may have the log, they are named; by force it becomes a clust
 
 test('who has copies is known from a snapshot whose runs are damaged, and open when nothing says it', async (t) => {
   const places = [
-    { at: (bytes: Uint8Array) => bytes.length - 20, refused: /branta may have the whole log/ },
-    { at: () => 12, refused: /other nodes may have the whole log/ },
+    {
+      at: (bytes: Uint8Array) => bytes.length - 20,
+      refused: /branta may have an intact copy of the log/,
+    },
+    { at: () => 12, refused: /other nodes may have an intact copy of the log/ },
   ];
   for (const { at, refused } of places) {
     const machine = await Machine.make(t);
@@ -171,7 +177,7 @@ test('a member whose joining is among what is lost may have a copy', async (t) =
   const image = damaged(visitedBy(machine.accepted(20), 'branta'));
   machine.store(image);
   const asked = await machine.bed.run(['log', 'recover', '--yes']);
-  assert.match(asked.stderr, /branta may have the whole log/);
+  assert.match(asked.stderr, /branta may have an intact copy of the log/);
 });
 
 test('a whole log of several voters gets its lost identity back', async (t) => {

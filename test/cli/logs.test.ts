@@ -1,4 +1,7 @@
-/** `skein logs`: one module as it printed, several with their names in front, what is lost and what runs again. */
+/**
+ * Tests `skein logs` with one module, with several prefixed modules, with lost logs and with
+ * retries.
+ */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -68,7 +71,7 @@ test('attempts and what was lost are told beside the output', async (t) => {
   assert.equal(stdout, 'first\nsecond\n');
   assert.equal(
     stderr,
-    '--- the log of attempt 1 was lost with node node3\n--- attempt 2 on node2\n--- attempt 2 was stopped on node2: the rest of its log is not kept\n',
+    '--- the log of attempt 1 was lost with node node3\n--- attempt 2 on node2\n--- attempt 2 was stopped on node2: the rest of its log was discarded\n',
   );
   assert.equal((await cli.run(['logs', runId, 'split', '--attempt', '2'])).stdout, 'second\n');
 });
@@ -121,7 +124,7 @@ test('of a module that nobody executed, and of an attempt that there was not, th
   assert.deepEqual(await cli.run(['logs', runId, 'encode']), {
     code: 0,
     stdout: '',
-    stderr: '--- encode is waiting and was not executed\n',
+    stderr: '--- encode is waiting and has not run\n',
   });
   assert.equal(
     (await cli.run(['logs', runId, 'encode', '--attempt', '7'])).stderr,
@@ -214,8 +217,8 @@ test('run --logs for programs: the events of run and logs; where there is no pla
   ]);
   assert.deepEqual(events.find(({ type }) => type === 'output')?.text, 'hello\n');
   for (const [argv, says] of [
-    [['-d'], /--logs and --detach exclude each other/],
-    [['-o', 'json'], /--logs does not go with -o json.*allowed: table, wide, jsonl/],
+    [['-d'], /--logs cannot be used with --detach/],
+    [['-o', 'json'], /--logs cannot be used with -o json.*use table, wide or jsonl/],
   ] as const) {
     const refused = await cli.run(['run', 'none.yaml', '--logs', ...argv]);
     assert.equal(refused.code, 2);

@@ -1,4 +1,4 @@
-/** `skein open`: what is printed, and what a browser is given. */
+/** Tests what `skein open` prints and which address it passes to the browser. */
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,7 +13,10 @@ test('without a browser, or with --print, it is a link that logs in', async (t) 
     const { code, stdout, stderr } = await bed.run(argv);
     assert.equal(code, 0);
     assert.match(stdout, new RegExp(`^${listener.url}/#login=[\\w-]{32}\n$`));
-    assert.match(stderr, new RegExp(`^Valid once, for a minute.*ssh -L ${listener.port}:`));
+    assert.match(
+      stderr,
+      new RegExp(`^The link works once and expires in a minute.*ssh -L ${listener.port}:`),
+    );
   }
 });
 
@@ -31,5 +34,5 @@ test('a browser of the own user gets the plain address', async (t) => {
   assert.equal(readFileSync(got, 'utf8'), listener.url);
   const missing = await bed.run(['open'], { env: { BROWSER: join(bed.home, 'none') } });
   assert.equal(missing.code, 2);
-  assert.match(missing.stderr, /No browser could be started.*\n.*skein open --print/);
+  assert.match(missing.stderr, /Cannot start a browser.*\n.*skein open --print/);
 });

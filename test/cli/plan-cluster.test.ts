@@ -1,4 +1,7 @@
-/** Goal: `pipeline plan --cluster` says where each module would go on the nodes that there are, from what the last run of that name left. */
+/**
+ * Tests that `pipeline plan --cluster` predicts placements on the current nodes from the pipeline's
+ * last run.
+ */
 import assert from 'node:assert/strict';
 import { truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -69,9 +72,10 @@ test('where each module goes, what comes first, how long it takes', async (t) =>
   const { stdout, code, stderr } = await bed.run(planned);
   assert.equal(code, 0, stderr);
   const text = stdout.split('\n');
-  // Node 2, which has the gpu, receives 1 MiB a second, node 3 two, and nobody knows of node 1: it is taken for a fast one.
+  // Node 2, which has the GPU, receives 1 MiB/s and node 3 receives 2 MiB/s. Node 1 is unmeasured
+  // and assumed to be fast.
   assert.deepEqual(text.slice(text.findIndex((line) => line.startsWith('On '))), [
-    'On 3 nodes with 12 cpu slots, as if nothing else ran: 3 min expected; times that are not declared, and sizes of files, as in run 7f01',
+    'On 3 nodes with 12 CPU slots and no other load: 3 min expected; undeclared durations and file sizes are taken from run 7f01',
     '',
     'MODULE   NODE    START   TO MOVE   MOVE    PREDICTED',
     'split    node1   0 s     10 MiB    0.1 s   20 s',
@@ -109,7 +113,7 @@ test('without an earlier run only what comes with the run is known, and says so'
   const { stdout } = await bed.run(planned);
   assert.match(
     stdout,
-    /no earlier run of this name tells how long modules take and what they leave$/m,
+    /there is no earlier run of this pipeline to take durations and file sizes from$/m,
   );
   assert.match(stdout, /^split +node1 +0 s +10 MiB +0.1 s +5.0 s \(average\)$/m);
   assert.match(stdout, /^encode +node1 +5.1 s +unknown /m);
@@ -125,10 +129,7 @@ test('without an earlier run only what comes with the run is known, and says so'
 test('it goes with no workers, and needs a node', async (t) => {
   const bed = await filmBed(t, false);
   const both = await bed.run([...planned, '--workers', '3']);
-  assert.deepEqual(
-    [both.code, /--cluster takes the nodes that there are/.test(both.stderr)],
-    [2, true],
-  );
+  assert.deepEqual([both.code, /--cluster uses the current nodes/.test(both.stderr)], [2, true]);
   const alone = new TestBed(t);
   writeFileSync(join(alone.home, 'film.yaml'), film);
   writeFileSync(join(alone.home, 'src.mkv'), 'x');
@@ -142,8 +143,11 @@ test('a program that no node has looked for is taken to be there, and named; one
     writeFileSync(join(bed.home, 'pack.yaml'), text);
     return (await bed.run(['pipeline', 'plan', 'pack.yaml', '--cluster'])).stdout;
   };
-  assert.match(await planOf('gzip'), /expected;.*\ngzip: taken to be on every node/);
-  assert.match(await planOf('dotnet'), /never done: no node has what pack needs/);
+  assert.match(await planOf('gzip'), /expected;.*\ngzip: assumed to be installed on every node/);
+  assert.match(
+    await planOf('dotnet'),
+    /cannot finish, because no node meets the requirements of pack/,
+  );
 });
 
 test('what is skipped waits for no node, and a combination that fits nowhere does', async (t) => {
@@ -162,5 +166,5 @@ modules:
   assert.match(stdout, /^deploy: if .* \(skipped when nothing fails\)$/m, stderr);
   assert.match(stdout, /: 1(\.0)? s expected;[^]*^deploy +skipped/m);
   const other = await bed.run([...plan, '-p', 'os=win32']);
-  assert.match(other.stdout, /never done: no node has what test needs/);
+  assert.match(other.stdout, /cannot finish, because no node meets the requirements of test/);
 });

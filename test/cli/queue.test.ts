@@ -1,4 +1,4 @@
-/** Goal: what the verbs about the queue, pauses and waiting modules print, and how they end. */
+/** Tests the output and exit codes of the commands for the queue, pauses and waiting modules. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { fakeSpec } from '../support/fake-node.ts';
@@ -11,8 +11,7 @@ test('runs pause and resume: once, again, and after the end', async (t) => {
   const paused = await bed.run(['runs', 'pause', '7f01', '--reason', 'disk is full']);
   assert.deepEqual(paused, {
     code: 0,
-    stdout:
-      'run 7f01 four-modules is paused: nothing new of it is executed, what is under way goes on\n',
+    stdout: 'run 7f01 four-modules is paused: running modules continue, but no new ones start\n',
     stderr: '',
   });
   assert.match(
@@ -42,7 +41,7 @@ test('runs pause and resume: once, again, and after the end', async (t) => {
   );
   assert.equal(
     (await bed.run(['runs', 'resume', '7f01'])).stdout,
-    'run 7f01 four-modules goes on\n',
+    'run 7f01 four-modules was resumed\n',
   );
   api.finish(runId, 'succeeded');
   const late = await bed.run(['runs', 'pause', '7f01']);
@@ -63,7 +62,7 @@ test('runs rerun: detached, followed, refused', async (t) => {
   assert.deepEqual([again.code, again.stdout], [0, `${runId.replace('7f01', '7f02')}\n`]);
   assert.match(
     (await bed.run(['runs', 'rerun', '7f01', '-d', '--request-key', 'once'])).stderr,
-    /^Submitted before\. Watch it: skein runs watch 7f02$/m,
+    /^Already submitted\. Watch it: skein runs watch 7f02$/m,
   );
   assert.equal((await api.run('7f02')).rerunOf, runId);
   api.finish('7f02', 'succeeded');
@@ -99,7 +98,7 @@ test('runs rm removes what has ended, each once; runs list --since and --name', 
   api.finish('7f03', 'succeeded');
   api.finish('7f02', 'failed');
   const gone = await bed.run(['runs', 'rm', 'latest', '7f02', '7f03']);
-  assert.equal(gone.stdout, 'run 7f03 nightly is removed\nrun 7f02 release is removed\n');
+  assert.equal(gone.stdout, 'run 7f03 nightly was removed\nrun 7f02 release was removed\n');
   assert.deepEqual(await list(), ['7f01']);
 });
 
@@ -108,11 +107,11 @@ test('queue: stats, pause and resume; status says that it is paused', async (t) 
   const { api } = await bed.serve();
   assert.equal(
     (await bed.run(['queue'])).stdout,
-    'Queue:   running\nRuns:    0 live\nModules: 0 running, 0 ready, 0 waiting for others\nSlots:   11 of 12 free\n',
+    'Queue:   running\nRuns:    0 active\nModules: 0 running, 0 ready, 0 waiting for dependencies\nSlots:   11 of 12 free\n',
   );
   assert.equal(
     (await bed.run(['queue', 'pause', '--reason', 'new disks'])).stdout,
-    'the queue is paused: nothing new is executed, what is under way goes on\n',
+    'the queue is paused: running modules continue, but no new ones start\n',
   );
   assert.match((await bed.run(['queue', 'pause'])).stdout, /paused already, for 60s \(new disks\)/);
   assert.match((await bed.run(['status'])).stdout, /^Queue: +paused for 60s \(new disks\)$/m);
@@ -155,8 +154,8 @@ test('queue: stats, pause and resume; status says that it is paused', async (t) 
     (await bed.run(['queue', 'stats'])).stdout,
     [
       'Queue:   paused for 60s (new disks)',
-      'Runs:    2 live, 1 of them paused: 7f02',
-      'Modules: 1 running, 4 ready, 3 waiting for others',
+      'Runs:    2 active, 1 of them paused: 7f02',
+      'Modules: 1 running, 4 ready, 3 waiting for dependencies',
       'Slots:   11 of 12 free',
       'Oldest:  encode of run 7f01 has been ready for 60s: skein module explain 7f01 encode',
       '',
@@ -183,7 +182,7 @@ test('queue: stats, pause and resume; status says that it is paused', async (t) 
     'new disks',
   );
   assert.equal((await bed.run(['queue', '-o', 'name'])).stdout, 'paused\n');
-  assert.equal((await bed.run(['queue', 'resume'])).stdout, 'the queue goes on\n');
+  assert.equal((await bed.run(['queue', 'resume'])).stdout, 'the queue was resumed\n');
   assert.equal((await bed.run(['queue', 'resume'])).stdout, 'the queue was not paused\n');
 });
 
@@ -304,12 +303,12 @@ test('node view', async (t) => {
     attempt: 1,
     fence: 1,
   });
-  assert.match((await bed.run(['node', 'view', 'node1'])).stdout, /^Executes: {2}nothing$/m);
+  assert.match((await bed.run(['node', 'view', 'node1'])).stdout, /^Running: {3}nothing$/m);
   const { stdout } = await bed.run(['node', 'view', 'node2']);
-  assert.match(stdout, /^Executes: {2}1 module\n {2}7f01\/FetchData for 60s$/m);
+  assert.match(stdout, /^Running: {3}1 module\n {2}7f01\/FetchData for 60s$/m);
   assert.match(
     stdout,
-    /^Node: {6}node2 \(12D3Koo\w+\)\nState: {5}alive, voter, heard of 1s ago\nSlots: {5}0 of 4 in use, load 0.25\nReceives: {2}files at 1 MiB\/s\nMemory: {4}8 GiB\n/,
+    /^Node: {6}node2 \(12D3Koo\w+\)\nState: {5}alive, voter, last seen 1s ago\nSlots: {5}0 of 4 in use, load 0.25\nDownload: {2}1 MiB\/s\nMemory: {4}8 GiB\n/,
   );
   assert.match(stdout, /^Labels: {4}gpu,disk=ssd\nTools: {5}git=2.43.0\nGPUs: {6}none$/m);
   assert.equal((await bed.run(['node', 'view', 'nobody'])).code, 2);
@@ -324,9 +323,9 @@ test('wait says that the run or the queue is paused', async (t) => {
   await api.resume(runId);
   await api.pauseQueue('new disks');
   const waiting = bed.start(['runs', 'wait', '7f01']);
-  await waiting.saw(/the queue is paused for 59s \(new disks\): waiting on/);
+  await waiting.saw(/the queue is paused for 59s \(new disks\); still waiting/);
   await api.pause(runId, 'disk is full');
-  await waiting.saw(/run 7f01 is paused for 59s \(disk is full\): waiting on/);
+  await waiting.saw(/run 7f01 is paused for 59s \(disk is full\); still waiting/);
   await api.resume(runId);
   api.finish(runId, 'succeeded');
   const { code, stderr } = await waiting.done;

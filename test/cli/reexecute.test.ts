@@ -1,4 +1,7 @@
-/** The first file on an old Node.js: runs again with the bundled one, passes signals and the exit code on, or says what it needs. */
+/**
+ * Tests the entry point on an old Node.js: it restarts with the bundled version and forwards
+ * signals and the exit code, or reports the required version.
+ */
 import assert from 'node:assert/strict';
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -26,7 +29,7 @@ const skip =
       ? false
       : 'the npm package node is not installed';
 
-/** The built first file in a package of its own; behind it a main program that the test writes. */
+/** Creates a package with the built entry point and a main program that the test supplies. */
 function packageWith(
   t: TestContext,
   mainProgram: string,
@@ -119,7 +122,7 @@ test('without a newer one: one line that says what is needed', { skip }, async (
     assert.deepEqual(await ended, [2, null]);
     assert.match(
       output(),
-      /^skein needs Node\.js 22 or later, and this is \d+\.\d+\.\d+: [^\n]+\n$/,
+      /^skein needs Node\.js 22 or later, but this is \d+\.\d+\.\d+: [^\n]+\n$/,
     );
   }
 });
@@ -150,7 +153,7 @@ test(
   { skip, timeout: 20_000 },
   async (t) => {
     const url = new URL('../../src/cli/process.ts', import.meta.url).pathname;
-    // The real rule, taken from the source, in front of a program that would run for ever.
+    // This puts the real check from the source in front of a program that would never exit.
     const source = transformSync(readFileSync(url, 'utf8'), { loader: 'ts', format: 'esm' }).code;
     const rule = source.slice(
       source.indexOf('function followWrapper'),
@@ -163,7 +166,7 @@ test(
     const { child, ended, saw } = start(script);
     await saw(/up true undefined/);
     child.kill('SIGKILL');
-    // stdout is inherited by the real process: `close` comes only when it, too, is gone.
+    // The child process inherits stdout, so `close` fires only after the child has exited too.
     await ended;
   },
 );

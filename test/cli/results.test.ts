@@ -1,4 +1,4 @@
-/** Goal: `run --out` puts results where people expect them, whatever failed and whatever lies there already. */
+/** Tests where `run --out` puts results, including after failures and with existing files. */
 import assert from 'node:assert/strict';
 import {
   mkdirSync,
@@ -44,7 +44,10 @@ test('what a pattern names for certain is no part of a name', () => {
 
 type Left = readonly [maker: string, output: string, path: string];
 
-/** @param patterns `module.output` → pattern; modules in brackets are lists of so many items. */
+/**
+ * @param patterns The pattern of each `module.output`. A number in brackets gives a module that
+ * many items.
+ */
 function namesOf(
   patterns: Readonly<Record<string, string>>,
   files: readonly Left[],
@@ -123,7 +126,7 @@ modules:
   check: { run: check }
 `;
 
-/** A run whose encode leaves this text, and whose check fails. */
+/** Runs a pipeline in which `encode` outputs this text and `check` fails. */
 async function ended(
   t: TestContext,
   prepare: (bed: TestBed) => void,
@@ -145,14 +148,17 @@ async function ended(
 test('of a run that fails in part comes what was made for its user, and what was there is kept', async (t) => {
   const first = await ended(t, () => undefined, 'new');
   assert.equal(first.result.code, 1);
-  assert.match(first.result.stderr, /^1 file, 3 B, in .*got\n$/);
+  assert.match(first.result.stderr, /^Downloaded 1 file \(3 B\) to .*got\n$/);
   assert.deepEqual(readdirSync(join(first.bed.home, 'got')), ['film.mkv']);
   const there = (text: string) => (bed: TestBed) => {
     mkdirSync(join(bed.home, 'got'));
     writeFileSync(join(bed.home, 'got', 'film.mkv'), text);
   };
   const second = await ended(t, there('old'), 'new');
-  assert.match(second.result.stderr, /film\.mkv was there: it is film\.mkv\.~1~ now\n/);
+  assert.match(
+    second.result.stderr,
+    /film\.mkv already existed and was renamed to film\.mkv\.~1~\n/,
+  );
   const got = (name: string): string => readFileSync(join(second.bed.home, 'got', name), 'utf8');
   assert.deepEqual([got('film.mkv'), got('film.mkv.~1~')], ['new', 'old']);
   const third = await ended(t, there('new'), 'new');

@@ -1,4 +1,7 @@
-/** The event stream parser against the text of the standard and against a plain one on whole input. */
+/**
+ * Tests the event stream parser with examples from the standard, and against a simple reference
+ * parser.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
@@ -72,7 +75,7 @@ test('an event without end is refused at the bound', () => {
   for (let i = 0; i < 100; i++) assert.equal(many.push(`data: ${i}\n\n`).length, 1);
 });
 
-/** Straight from the standard, on the whole text at once. */
+/** A reference parser that follows the standard literally and reads the whole text at once. */
 function oracle(text: string): SseEvent[] {
   const events: SseEvent[] = [];
   let [event, data, id] = ['', undefined as string | undefined, ''];

@@ -72,7 +72,7 @@ interface Usage {
 /** Finds the commands in the help text, so that a new command is tested without being listed here. */
 async function commandsOf(bed: TestBed, words: readonly string[] = []): Promise<Usage[]> {
   const { stdout: help } = await bed.run([...words, '--help']);
-  const listed = /^Commands:\n((?: .*\n)+)/m.exec(help)?.[1];
+  const listed = help.match(/^(?:\w.* c|C)ommands:\n(?: .*\n)+/gm)?.join('');
   if (listed === undefined) {
     const placeholders = help.split('\n')[0]!.match(/(?<=[<[])(?!options)\w+/g) ?? [];
     return [{ words, placeholders, help }];
@@ -103,8 +103,10 @@ test('every command sanitises what it prints to a terminal', async (t) => {
   const echoed = new Set<string>();
   for (const { words, placeholders, help } of commands) {
     const [first, ...rest] = placeholders.map((name) => values[name] ?? [HOSTILE]);
-    const formats = help.includes('"wide"') ? ['wide', 'json', 'yaml', 'jsonl', 'name'] : [];
-    const fixed = ['--detach', '--print'].filter((flag) => help.includes(flag));
+    const formats = /table,\s+wide/.test(help) ? ['wide', 'json', 'yaml', 'jsonl', 'name'] : [];
+    const fixed = ['--detach', '--print'].filter((flag) =>
+      new RegExp(`^  (?:-\\w, )?${flag} `, 'm').test(help),
+    );
     for (const given of first?.map((value) => [value]) ?? [[]])
       for (const format of [[], ...formats.map((name) => ['-o', name])]) {
         const command = [...words, ...given, ...rest.map(([value]) => value!), ...fixed, ...format];

@@ -1,4 +1,7 @@
-/** A follower is told the truth in any order, twice, and from a node that lags: it reports each change once. */
+/**
+ * Tests that the tracker reports each change once, even if events are reordered, repeated, or sent
+ * by a lagging node.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
@@ -62,7 +65,7 @@ test('events that come again, or late from a node that lags, change nothing', as
         if (change !== undefined)
           told.push(`${change.module.name} ${change.module.phase} ${change.module.fence}`);
       };
-      // What was seen so far is given again at any point.
+      // Earlier events may be replayed at any point.
       for (const [i, event] of events.entries()) {
         give(event);
         for (const back of again.slice(i, i + 3)) if (back < i) give(events[back]);

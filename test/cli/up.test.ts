@@ -1,4 +1,4 @@
-/** Starting a node: what it says, how signals end it. The node itself is a fake. */
+/** Tests the output of `skein up` and its handling of signals, with a fake node. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { SkeinError } from '../../src/errors.ts';
@@ -10,7 +10,7 @@ import { sharedBlobs } from '../support/node-blobs.ts';
 
 const secret = 'c2VjcmV0LWtleS1vZi10aGUtY2x1c3Rlcg';
 
-function fakeStart(isNewKey: boolean) {
+function fakeStart(isNewKey: boolean, overrides: Partial<RunningNode> = {}) {
   const exit = Promise.withResolvers<NodeExit>();
   const stops: StopMode[] = [];
   const given: NodeOptions[] = [];
@@ -25,7 +25,7 @@ function fakeStart(isNewKey: boolean) {
     addresses: ['/ip4/127.0.0.1/tcp/9000', '/ip4/192.168.1.5/tcp/9000'],
     joinLines: [isNewKey ? { text, textWithKey: `SKEIN_KEY=${secret} ${text}` } : { text }],
     httpUrl: 'http://127.0.0.1:8080',
-    httpAccess: 'whoever has the token in /config/http.token',
+    httpAccess: 'anyone with the token in /config/http.token',
     ...(isNewKey ? { newHttpToken: 'new-token-of-http' } : {}),
     socketPath: '/data/0/node.sock',
     dataDir: '/data/0',
@@ -35,6 +35,7 @@ function fakeStart(isNewKey: boolean) {
       return exit.promise.then(() => undefined);
     },
     exited: exit.promise,
+    ...overrides,
   };
   const startNode = async (options: NodeOptions): Promise<RunningNode> => {
     given.push(options);
@@ -43,11 +44,11 @@ function fakeStart(isNewKey: boolean) {
   return { startNode, stops, given, exit };
 }
 
-test('on a terminal: name and peer id, cluster, API, addresses, the join line with the new key', async (t) => {
+test('on a terminal: the banner has the address of the web UI and a join command with the new key', async (t) => {
   const bed = new TestBed(t);
   const { startNode, exit } = fakeStart(true);
   const running = bed.start([], { startNode, tty: true, env: { NO_COLOR: '1' } });
-  await running.saw(/join/);
+  await running.saw(/add a node/);
   exit.resolve({ code: 0 });
   const { code, stdout } = await running.done;
   assert.equal(code, 0);
@@ -55,16 +56,16 @@ test('on a terminal: name and peer id, cluster, API, addresses, the join line wi
   assert.equal(
     stdout.slice(stdout.indexOf('\n') + 1).replace(/\d\d:\d\d:00\.000 INFO/, '12:01:00.000 INFO'),
     [
-      '  node     box-NodeAA (NodeAAAA)',
-      '  cluster  skein',
-      '  API      http://127.0.0.1:8080/api/v1',
-      '           for whoever has the token in /config/http.token',
-      '           A new token was made: new-token-of-http',
-      '  p2p      /ip4/127.0.0.1/tcp/9000',
-      '           /ip4/192.168.1.5/tcp/9000',
-      '  data     /data/0',
-      `  join     SKEIN_KEY=${secret} node dist/node.js --bootstrap /ip4/192.168.1.5/tcp/9000`,
-      '           A new cluster key was made: whoever has it is a member. Later: skein key show',
+      '  Node     box-NodeAA',
+      '  Cluster  skein',
+      '  Data     /data/0',
+      '  Web UI   http://127.0.0.1:8080',
+      '  Access   anyone with the token in /config/http.token',
+      '  Token    new-token-of-http (newly generated)',
+      '',
+      'To add a node, run this on another host:',
+      `  SKEIN_KEY=${secret} node dist/node.js --bootstrap /ip4/192.168.1.5/tcp/9000`,
+      'Keep this new cluster key secret: anyone who has it can join. `node dist/node.js key show` prints it again.',
       '',
       '12:01:00.000 INFO  box-NodeAA has stopped',
       '',
@@ -79,11 +80,37 @@ test('a key that was there before is not shown', async (t) => {
     startNode,
     env: { SKEIN_KEY: secret },
   });
-  await running.saw(/join/);
+  await running.saw(/add a node/);
   exit.resolve({ code: 0 });
   const { stdout } = await running.done;
   assert.equal(stdout.includes(secret), false);
-  assert.match(stdout, /skein key show/);
+  assert.match(
+    stdout,
+    /^ {2}SKEIN_KEY=<key> node dist\/node\.js --bootstrap .*\n.*was started with/m,
+  );
+});
+
+test('the banner has one join command with the usable addresses and the profile', async (t) => {
+  const bed = new TestBed(t);
+  const banner = async (addresses: readonly string[], ...flags: string[]): Promise<string> => {
+    const joinLines = addresses.map((address) => ({ text: `skein --bootstrap ${address}` }));
+    const { startNode, exit } = fakeStart(false, { joinLines });
+    exit.resolve({ code: 0 });
+    return (await bed.run(['--log-format', 'pretty', ...flags], { startNode })).stdout;
+  };
+  const several = await banner(
+    ['10.0.0.2:9000', '192.168.1.5:9000', '[fd00::1]:9000', '169.254.0.1:9000', '127.0.0.1:9000'],
+    '--profile',
+    'wifi',
+  );
+  assert.deepEqual(several.match(/.*--bootstrap.*/g), [
+    '  SKEIN_KEY=<key> skein --bootstrap 10.0.0.2:9000 --bootstrap 192.168.1.5:9000 --profile wifi',
+  ]);
+  assert.match(await banner(['[fd00::1]:9000']), /--bootstrap '\[fd00::1\]:9000'\n/);
+  assert.match(await banner(['127.0.0.1:9000']), /only a loopback address/);
+  assert.match(await banner(['10.0.0.2:9000'], '--key-file', '/k'), /key show --key-file \/k`/);
+  assert.doesNotMatch(several, /NodeAAAA/);
+  assert.match(await banner([], '--log-level', 'debug'), /DEBUG box-NodeAA has started/);
 });
 
 test('not on a terminal: JSON lines, never with a key', async (t) => {
@@ -119,7 +146,7 @@ test('not on a terminal: JSON lines, never with a key', async (t) => {
     .filter((line) => line['level'] === 'warn')
     .map((line) => String(line['msg']));
   assert.match(warnings[0] ?? '', /SKEIN_SLTOS is not known; did you mean SKEIN_SLOTS\?/);
-  assert.equal(started?.['httpAccess'], 'whoever has the token in /config/http.token');
+  assert.equal(started?.['httpAccess'], 'anyone with the token in /config/http.token');
   assert.equal(stdout.includes('new-token-of-http'), false);
   const [options] = given;
   assert.deepEqual(
@@ -140,7 +167,7 @@ test('the first signal drains, the second leaves at once', async (t) => {
   const running = bed.start([], { startNode });
   await running.saw(/node-started/);
   running.signal('SIGTERM');
-  await running.saw(/SIGTERM: finishing or handing back/);
+  await running.saw(/SIGTERM: draining/);
   assert.deepEqual(stops, ['drain']);
   running.signal('SIGINT');
   const { code } = await running.done;
@@ -154,7 +181,7 @@ test('a closed terminal drains, however often that is said; a node that was star
   const running = bed.start([], { startNode });
   await running.saw(/node-started/);
   for (let time = 0; time < 3; time++) running.signal('SIGHUP');
-  await running.saw(/terminal was closed \(SIGHUP\): finishing or handing back/);
+  await running.saw(/terminal was closed \(SIGHUP\): draining/);
   assert.deepEqual(stops, ['drain']);
   exit.resolve({ code: 0 });
   assert.equal((await running.done).code, 0);

@@ -1,4 +1,7 @@
-/** Files that are sent over connections that break: the rest follows, and what cannot be mended is said. */
+/**
+ * Tests that uploads resume after a broken connection, and that unrecoverable failures are
+ * reported.
+ */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -15,12 +18,14 @@ import { TestBed } from './harness.ts';
 
 interface Line {
   readonly url: string;
-  /** To the node, of all connections. */
+  /** The bytes sent to the node over all connections. */
   bytes: number;
   cuts: number;
 }
 
-/** A line to the node that breaks after so many bytes, so many times. */
+/**
+ * A proxy to the node that breaks the connection after a number of bytes, a given number of times.
+ */
 async function badLine(
   t: TestContext,
   url: string,
@@ -44,7 +49,7 @@ async function badLine(
       if (sent < cutBytes || line.cuts >= cutsMax) return;
       line.cuts += 1;
       onCut(server);
-      // Here it breaks at once, at the node later, or never.
+      // The client sees the break immediately; the node sees it later or never.
       client.resetAndDestroy();
     });
     node.pipe(client);
@@ -81,8 +86,8 @@ test('blob put goes on where it was when the connection broke', async (t) => {
   const { code, stdout, stderr } = await bed.run(['blob', 'put', 'large', '--api', line.url]);
   assert.equal(code, 0, stderr);
   assert.equal(line.cuts, 2);
-  assert.match(stderr, /^(the connection broke; goes on at (4|8|12|16) MiB of 20 MiB\n){2}$/);
-  // Of each go at most the chunk that was not whole, and what lay in buffers.
+  assert.match(stderr, /^(the connection broke; resuming at (4|8|12|16) MiB of 20 MiB\n){2}$/);
+  // Each attempt repeats at most the incomplete chunk and the buffered bytes.
   assert.ok(line.bytes < SIZE + 2 * 2 * BLOB_CHUNK_BYTES, String(line.bytes));
   const { content } = await sharedBlobs().open(stdout.trim());
   assert.ok(Buffer.concat(await content.toArray()).equals(bytes));
@@ -102,7 +107,7 @@ test('what takes its time says how far it is: on a terminal in one line, elsewhe
   };
   const shown = /<sent [\d.]+ MiB of 20 MiB \(\d+%\)(, \S+ left)?/g;
   for (const argv of [put, run]) {
-    // Each time other bytes: what the node has is not sent.
+    // Use different bytes each time, because the client skips blobs that the node already has.
     writeFileSync(join(bed.home, 'large'), randomBytes(SIZE));
     const { stderr } = await bed.run(argv, { tty: true, now: slowly(400) });
     const painted = stderr.replaceAll('\r\u001b[K', '<');
@@ -163,7 +168,7 @@ test('a node without room says so, however early it hangs up; standard input can
     stdin: 'x'.repeat(1_000_000),
   });
   assert.equal(piped.code, 3, piped.stderr);
-  assert.match(piped.stderr, /^error API_UNREACHABLE: The connection broke while a file was sent/);
+  assert.match(piped.stderr, /^error API_UNREACHABLE: The connection broke during an upload/);
 });
 
 test('the next node is sent all of it when the first one does not take the connection', async (t) => {
@@ -198,9 +203,9 @@ test('when no node was reached ever it is said at once, and nothing of a connect
   ]) {
     const { code, stdout, stderr } = await bed.run([...argv, '--api', 'http://127.0.0.1:1']);
     assert.deepEqual([code, stdout], [3, '']);
-    assert.match(stderr, /^error API_UNREACHABLE: No node answers [^\n]*\nhint: [^\n]*\n$/);
+    assert.match(stderr, /^error API_UNREACHABLE: Cannot reach a node [^\n]*\nhint: [^\n]*\n$/);
   }
-  // A file on its way has 30 s for its node to come back.
+  // An upload in progress waits 30 s for its node to return.
   assert.ok(performance.now() - before < 20_000);
 });
 
@@ -213,7 +218,7 @@ test('a node that is away for a while is waited for, and asked how much it has: 
   });
   const { code, stderr } = await bed.run(['blob', 'put', 'large', '--api', line.url]);
   assert.equal(code, 0, stderr);
-  assert.match(stderr, /^the connection broke; goes on at (4|8) MiB of 20 MiB\n$/);
+  assert.match(stderr, /^the connection broke; resuming at (4|8) MiB of 20 MiB\n$/);
   assert.ok(line.bytes < SIZE + 2 * 2 * BLOB_CHUNK_BYTES, String(line.bytes));
 });
 
@@ -226,6 +231,6 @@ test('files of the source that are there already are not spoken of as missing', 
   meter.source({ files: 3011, bytes: 2048, done: 0, leftOut: [] });
   assert.deepEqual(
     said.join(''),
-    'source: looked at 0 of 3,011 files (2 KiB), sending what is new\n',
+    'source: scanned 0 of 3,011 files (2 KiB), uploading the new ones\n',
   );
 });

@@ -1,4 +1,4 @@
-/** Every verb against a fake node over a real unix socket: what is printed, where, and the exit code. */
+/** Tests the output and exit code of each command against a fake node on a real Unix socket. */
 import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -67,7 +67,7 @@ test('runs list filters, and says when there are more', async (t) => {
     (await bed.run(['ps', '--status', 'pending', '-o', 'name'])).stdout.trim().split('\n').length,
     1,
   );
-  assert.match((await bed.run(['ps', '--limit', '1'])).stderr, /2 runs in all/);
+  assert.match((await bed.run(['ps', '--limit', '1'])).stderr, /2 runs in total/);
 });
 
 test('runs view shows modules and the summary; a prefix is enough', async (t) => {
@@ -98,9 +98,9 @@ test('caches are listed, and removed by key', async (t) => {
   const { stdout } = await bed.run(['cache', 'ls']);
   assert.match(stdout, /^KEY +SIZE +AGE +NODES +FOR\nnpm-1 +200 MiB +\S+ +node1, node3 +linux/);
   const unknown = await bed.run(['cache', 'rm', 'npm-2']);
-  assert.equal(unknown.stderr, 'Nothing was kept under these keys.\n');
+  assert.equal(unknown.stderr, 'No caches have these keys.\n');
   const { stderr } = await bed.run(['cache', 'rm', 'npm-1', '-o', 'name']);
-  assert.equal(stderr, '200 MiB are removed\n');
+  assert.equal(stderr, 'Removed 200 MiB\n');
   assert.equal((await bed.run(['cache', 'list', '-o', 'name'])).stdout, '');
 });
 
@@ -171,7 +171,7 @@ test('standard input is the pipeline or its parameters', async (t) => {
     stdin: fourModulesYaml,
   });
   assert.equal(code, 2);
-  assert.match(stderr, /not both: give one of them as a file/);
+  assert.match(stderr, /cannot both come from standard input/);
 });
 
 test('--params-file gives parameters, single ones win', async (t) => {
@@ -236,8 +236,8 @@ test('who is off is said by a person, and so is that the others are gone', async
   const { api } = await bed.serve();
   const { code, stdout } = await bed.run(['node', 'vouch', 'node2', '--by', 'anna']);
   assert.equal(code, 0);
-  assert.match(stdout, /node2 counts as off/);
-  assert.match((await bed.run(['cluster', 'recover'])).stdout, /Goes on with all runs/);
+  assert.match(stdout, /node2 is confirmed to be off/);
+  assert.match((await bed.run(['cluster', 'recover'])).stdout, /has taken over all runs/);
   assert.deepEqual(api.vouched, ['node2 by anna', 'all']);
 });
 
@@ -259,10 +259,7 @@ test('node list, drain and undrain', async (t) => {
     (await bed.run(['node', 'ls', '-o', 'wide'])).stdout,
     /linux\/x64 +gpu,disk=ssd +git=2\.43\.0/,
   );
-  assert.match(
-    (await bed.run(['node', 'drain', 'node2'])).stdout,
-    /^node2 gets no further modules/,
-  );
+  assert.match((await bed.run(['node', 'drain', 'node2'])).stdout, /^node2 is draining/);
   assert.equal(api.members[1]?.state, 'draining');
   assert.equal((await bed.run(['node', 'undrain', 'NodeBBBB'])).code, 0);
   assert.equal(api.members[1]?.state, 'alive');
@@ -281,15 +278,15 @@ test('what troubles a node is shown by node list, node view and status', async (
   api.cluster = { ...api.cluster, troubles: [{ nodeId, name, ...trouble }] };
   assert.deepEqual(
     (await bed.run(['node', 'list'])).stdout.split('\n').map((line) => line.slice(52)),
-    ['SEEN   TROUBLE', 'now    -', '1s     disk-full', '2s     -', ''],
+    ['SEEN   CONDITIONS', 'now    -', '1s     disk-full', '2s     -', ''],
   );
   assert.match(
     (await bed.run(['node', 'view', 'node2'])).stdout,
-    /^Trouble: +only 12 MiB are free \(disk-full, for 2m\)$/m,
+    /^Condition: +only 12 MiB are free \(disk-full, for 2m\)$/m,
   );
   assert.match(
     (await bed.run(['status'])).stdout,
-    /^Trouble: +node2 \(NodeBBBB\): only 12 MiB are free \(disk-full, for 2m\)$/m,
+    /^Condition: +node2 \(NodeBBBB\): only 12 MiB are free \(disk-full, for 2m\)$/m,
   );
 });
 
@@ -327,9 +324,9 @@ test('status tells leader, voters and how many losses can be taken', async (t) =
       'Leader:    node1 (NodeAAAA), term 3',
       'Voters:    node1 (NodeAAAA), node2 (NodeBBBB), node3 (NodeCCCC)',
       'Standbys:  none',
-      'Losses:    any one may be lost; with five machines any two may be lost',
+      'Tolerance: any one may be lost; with five machines any two may be lost',
       'Nodes:     3 with 1/12 slots in use',
-      'Runs:      0 live, 0 finished',
+      'Runs:      0 active, 0 finished',
       'Log:       41 of 41 committed entries applied',
       `API:       ${listener.url}`,
       '',
@@ -350,8 +347,8 @@ test('status tells leader, voters and how many losses can be taken', async (t) =
     lost.stdout,
     /Leader: {4}none known\nVoters: {4}node1 \(NodeAAAA\), node2 \(NodeBBBB\) lost, node3 \(NodeCCCC\) lost/,
   );
-  assert.match(lost.stdout, /Losses: {4}this node hears no majority/);
-  assert.equal(lost.stderr, 'As of 12s ago: this node hears no majority.\n');
+  assert.match(lost.stdout, /Tolerance: this node hears no majority/);
+  assert.equal(lost.stderr, 'This data is 12s old: the node cannot reach a quorum.\n');
 });
 
 test('pipeline verbs need no node', async (t) => {
@@ -387,7 +384,7 @@ test('key show prints the join line, and never makes a key', async (t) => {
   const bed = new TestBed(t);
   const none = await bed.run(['key', 'show']);
   assert.equal(none.code, 2);
-  assert.match(none.stderr, /There is no cluster key at .*cluster\.key yet\nhint: The first node/);
+  assert.match(none.stderr, /There is no cluster key at .*cluster\.key yet\nhint: Start a node/);
   const key = Buffer.alloc(32, 7).toString('base64url');
   writeFileSync(join(bed.home, 'my.key'), `${key}\n`, { mode: 0o600 });
   assert.deepEqual(await bed.run(['key', 'show', '--key-file', 'my.key']), {
@@ -408,7 +405,8 @@ test('version and help', async (t) => {
   assert.match((await bed.run(['--version'])).stdout, /^\d+\.\d+\.\d+\n$/);
   const help = await bed.run(['--help']);
   assert.equal(help.code, 0);
-  assert.match(help.stdout, /runs[^]*--bootstrap ADDR[^]*SKEIN_KEY=KEY/);
+  assert.match(help.stdout, /^Core commands:[^]*runs[^]*--bootstrap[^]*^Examples:/m);
+  assert.match((await bed.run(['up', '--help'])).stdout, /--bootstrap <addr>[^]*^ {2}SKEIN_KEY /m);
   assert.equal((await bed.run(['run', '--help'])).code, 0);
   assert.equal((await bed.run(['runs'])).code, 2);
 });
@@ -430,7 +428,10 @@ test('mistyped command lines are exit 2 and name what was meant', async (t) => {
     [['runs', 'list', '-o', 'xml'], /'xml' is invalid. Allowed choices are table/],
     [['run'], /missing required argument 'file'/],
     [['runs', 'view', 'a', 'b'], /too many arguments/],
-    [['run', 'x.yaml', '-p', 'title=My', 'report'], /too many arg[^]*with quotes around a value/],
+    [
+      ['run', 'x.yaml', '-p', 'title=My', 'report'],
+      /too many arg[^]*quote values that contain spaces/,
+    ],
     [['runs', 'wait', 'a', '--timeout', '5'], /--timeout <duration>' argument '5' is invalid/],
     [
       ['--p2p-port', 'abc'],
@@ -481,7 +482,7 @@ test('a key on the command line is refused and not repeated', async (t) => {
   ]) {
     const { code, stderr } = await bed.run(argv);
     assert.equal(code, 2);
-    assert.match(stderr, /never taken from the command line/);
+    assert.match(stderr, /not accepted on the command line/);
     assert.doesNotMatch(stderr, /sesame/);
   }
 });
@@ -511,11 +512,11 @@ test('no node: exit 3, with what was tried', async (t) => {
   assert.equal(nobody.code, 3);
   assert.match(
     nobody.stderr,
-    /API_UNREACHABLE: No node answers \(no node of this user is known here, and none is named\)/,
+    /API_UNREACHABLE: Cannot reach a node \(no local node was found for this user, and no address was given\)/,
   );
   const refused = await bed.run(['status'], { env: { SKEIN_API: 'http://127.0.0.1:1' } });
   assert.equal(refused.code, 3);
-  assert.match(refused.stderr, /http:\/\/127\.0\.0\.1:1\/: nothing listens there/);
+  assert.match(refused.stderr, /http:\/\/127\.0\.0\.1:1\/: nothing is listening/);
 });
 
 test('nodes are found by socket in any slot, by --data-dir, by --api and by SKEIN_API', async (t) => {
@@ -546,7 +547,7 @@ test('runs download of a run without files says so, and whether some may still c
     [early.code, early.stdout],
     [
       0,
-      `No files: no module of this run has left any so far; run.json is in ${join(bed.home, '7f01')}\n`,
+      `No artifacts: the run has produced none so far; run.json is in ${join(bed.home, '7f01')}\n`,
     ],
   );
   api.play(runId);
@@ -554,7 +555,7 @@ test('runs download of a run without files says so, and whether some may still c
   const { stdout } = await bed.run(['runs', 'download', '7f01', '--module', module?.name ?? '']);
   assert.equal(
     stdout,
-    `No files: ${module?.name} has left none; run.json is in ${join(bed.home, '7f01')}\n`,
+    `No artifacts: ${module?.name} has produced none; run.json is in ${join(bed.home, '7f01')}\n`,
   );
 });
 
@@ -629,6 +630,6 @@ test('paths in variables and behind = are read as a shell would, quotes of env f
   for (const SKEIN_KEY_FILE of ['$HOME/cluster.key', '~anna/cluster.key']) {
     const { code, stderr } = await bed.run(['key', 'show'], { env: { HOME, SKEIN_KEY_FILE } });
     assert.equal(code, 2);
-    assert.match(stderr, /SKEIN_KEY_FILE is .*must be a path as it is/);
+    assert.match(stderr, /SKEIN_KEY_FILE is .*must be a literal path/);
   }
 });

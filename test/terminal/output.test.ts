@@ -1,4 +1,4 @@
-/** What reaches the stream behind a `TerminalOutput`. */
+/** Tests what a `TerminalOutput` writes to its stream. */
 import assert from 'node:assert/strict';
 import { PassThrough } from 'node:stream';
 import test from 'node:test';

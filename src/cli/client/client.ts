@@ -384,9 +384,9 @@ export class Client {
     }
     const tried =
       failures.length === 0
-        ? 'no node of this user is known here, and none is named'
+        ? 'no local node was found for this user, and no address was given'
         : failures.join('; ');
-    throw new SkeinError('API_UNREACHABLE', `No node answers (${tried})`, {
+    throw new SkeinError('API_UNREACHABLE', `Cannot reach a node (${tried})`, {
       answered: starting,
       mayBeDelivered,
     });
@@ -433,7 +433,7 @@ export class Client {
     request.once('socket', (socket) => {
       socket.on('timeout', () => {
         if (isOurTurn() || (response?.readableLength ?? 0) > 0) socket.setTimeout(patience);
-        else (response ?? request).destroy(new Silence('no answer in time'));
+        else (response ?? request).destroy(new Silence('the request timed out'));
       });
     });
     return promise;
@@ -459,7 +459,7 @@ function sendBytes(
       failed(
         new SkeinError(
           'API_UNREACHABLE',
-          `The connection broke while a file was sent (${reasonOf(error)})`,
+          `The connection broke during an upload (${reasonOf(error)})`,
           { answered: true },
           { cause: error },
         ),
@@ -508,7 +508,7 @@ async function* untilItBreaks(response: IncomingMessage): AsyncGenerator<Buffer,
   } catch (cause) {
     throw new SkeinError(
       'API_UNREACHABLE',
-      `The connection broke in the middle of a file (${reasonOf(cause)})`,
+      `The connection broke during a download (${reasonOf(cause)})`,
       { answered: true },
       { cause },
     );
@@ -524,7 +524,7 @@ async function readText(response: IncomingMessage): Promise<string> {
       if (length > RESPONSE_BYTES_MAX)
         throw new SkeinError(
           'REQUEST_TOO_LARGE',
-          `The answer has more than ${RESPONSE_BYTES_MAX} bytes`,
+          `The response is larger than ${RESPONSE_BYTES_MAX} bytes`,
         );
       chunks.push(chunk);
     }
@@ -532,7 +532,7 @@ async function readText(response: IncomingMessage): Promise<string> {
     if (isSkeinError(error)) throw error;
     throw new SkeinError(
       'API_UNREACHABLE',
-      `The connection broke in the middle of an answer (${reasonOf(error)})`,
+      `The connection broke while reading the response (${reasonOf(error)})`,
       { answered: true },
       { cause: error },
     );
@@ -547,7 +547,7 @@ async function readJson(response: IncomingMessage): Promise<unknown> {
   } catch (cause) {
     throw new SkeinError(
       'API_UNREACHABLE',
-      `What answers is no node of Skein: its answer is not JSON (${JSON.stringify(text.slice(0, 60))})`,
+      `The server is not a Skein node: its response is not JSON (${JSON.stringify(text.slice(0, 60))})`,
       {},
       { cause },
     );
@@ -570,7 +570,7 @@ async function failure(response: IncomingMessage): Promise<SkeinError> {
   }
   return new SkeinError(
     'API_UNREACHABLE',
-    `The node failed to answer (status ${status}): ${typeof detail === 'string' ? detail : 'it does not say why'}`,
+    `The request failed with HTTP status ${status}: ${typeof detail === 'string' ? detail : 'no details were given'}`,
   );
 }
 
@@ -583,8 +583,8 @@ function isClosed(error: unknown): boolean {
 }
 
 function reasonOf(error: unknown): string {
-  if (isClosed(error)) return 'it closed the connection, it may be starting or stopping';
+  if (isClosed(error)) return 'connection closed, the node may be starting or stopping';
   const { code, message } = (error ?? {}) as { code?: string; message?: string };
-  if (code === 'ECONNREFUSED' || code === 'ENOENT') return 'nothing listens there';
+  if (code === 'ECONNREFUSED' || code === 'ENOENT') return 'nothing is listening';
   return message === undefined || message === '' ? (code ?? 'unknown error') : message;
 }

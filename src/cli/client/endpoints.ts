@@ -62,7 +62,7 @@ function localSockets(env: CliIo['env']): Endpoint[] {
 
 function socketEndpoint(dataDir: string, env: CliIo['env']): Endpoint {
   const { path, problem } = localSocketOf(dataDir, env);
-  return { shown: `the node of ${dataDir}`, socketPath: path, problem };
+  return { shown: `the node in ${dataDir}`, socketPath: path, problem };
 }
 
 function urlEndpoint(text: string, origin: string, env: CliIo['env']): Endpoint {

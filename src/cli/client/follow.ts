@@ -49,13 +49,13 @@ export function checkLogs({
   if (logs && detach)
     throw new SkeinError(
       'OPTION_INVALID',
-      '--logs and --detach exclude each other: who does not follow the run sees nothing of it',
-      { hint: 'Follow it later: skein logs -f RUN' },
+      '--logs cannot be used with --detach, which exits before the run prints anything',
+      { hint: 'Follow the output later with `skein logs -f RUN`.' },
     );
   if (logs && !isForPeople(output) && output !== 'jsonl')
     throw new SkeinError(
       'OPTION_INVALID',
-      `--logs does not go with -o ${output}, which is one answer at the end; allowed: table, wide, jsonl`,
+      `--logs cannot be used with -o ${output}, which prints only the final result; use table, wide or jsonl`,
     );
 }
 
@@ -276,7 +276,7 @@ class Follower {
     const { groups } = await this.#client.get<RunExplanationJson>(`${this.#path}/explain`, {
       signal: this.#over.signal,
     });
-    if (groups.length === 0) return { text: 'no node has taken a module yet', key: '' };
+    if (groups.length === 0) return { text: 'no module has been scheduled yet', key: '' };
     const shown = groups
       .slice(0, REASONS_SHOWN_MAX)
       .map((group) => `${groupNames(group)}: ${oneLine(group.summary)}`);
@@ -307,18 +307,18 @@ class Follower {
       case 'final':
         return this.#summary();
       case 'timeout':
-        line(this.#io.stderr, `Not done in time; the run goes on. Watch it: ${watchCommand}`);
+        line(this.#io.stderr, `Timed out; the run continues. Watch it: ${watchCommand}`);
         return exitCodes.timeout;
       case 'unplaced':
         line(
           this.#io.stderr,
-          `No node can take it: ${this.#why.text}\nThe run waits on. Watch it: ${watchCommand}`,
+          `No module could be scheduled: ${this.#why.text}\nThe run stays queued. Watch it: ${watchCommand}`,
         );
         return exitCodes.unplaced;
       case 'interrupt':
         line(
           this.#io.stderr,
-          `Detached; the run goes on. Watch it: ${watchCommand}\nCtrl-C again now cancels the run.`,
+          `Detached; the run continues. Watch it: ${watchCommand}\nPress Ctrl-C again now to cancel the run.`,
         );
         return this.#mayCancel();
       default:

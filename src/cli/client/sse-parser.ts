@@ -96,7 +96,7 @@ export class SseParser {
     if (this.#length > this.#lengthMax)
       throw new SkeinError(
         'API_UNREACHABLE',
-        `The event stream holds an event of more than ${this.#lengthMax} characters: not a node of Skein`,
+        `The server is not a Skein node: it sent an event of more than ${this.#lengthMax} characters`,
       );
   }
 }

@@ -29,7 +29,10 @@ interface Write {
 export function withWrite(command: Command): Command {
   return withNode(
     command.addOption(
-      new Option('--request-key <key>', 'apply the request only once, however often it is sent'),
+      new Option(
+        '--request-key <key>',
+        'Use this idempotency key, so that a repeated request is applied only once',
+      ),
     ),
   );
 }

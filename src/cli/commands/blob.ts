@@ -35,52 +35,86 @@ interface BlobFlags extends EndpointFlags {
 }
 
 export const addBlob: AddVerb = (program, context) => {
-  const blob = program
-    .command('blob')
-    .description('files by what they hold: whoever has the name gets the bytes, from any node');
+  const blob = program.command('blob').document({
+    summary: 'Manage content-addressed files',
+    details: [
+      'A blob is a file that is named by its content ID (CID). Any node can fetch a blob from the others by its CID. The examples abbreviate CIDs, but the commands need them in full.',
+    ],
+  });
   const verb = (command: Command, fallback: Format = 'table'): Command =>
     withNode(command.addOption(outputOption(fallback)));
   verb(
-    blob
-      .command('put <file>')
-      .description('store a file on the node and print its name; - reads stdin'),
+    blob.command('put <file>').document({
+      summary: 'Store a file on the node and print its CID',
+      arguments: { file: 'The file to store, or `-` for standard input' },
+      examples: [['Store a file', 'skein blob put film.mkv']],
+    }),
     'name',
   ).action(action(context, (file: string, flags: BlobFlags) => put(context.io, file, flags)));
   withNode(
     blob
       .command('get <cid>')
-      .description('fetch a blob, from other nodes if need be')
-      .option('--out <file>', 'where to write it; without it, or with -, the bytes go to stdout'),
+      .document({
+        summary: 'Download a blob',
+        details: ['If the node does not have the blob, it first fetches it from other nodes.'],
+        examples: [['Save a blob to a file', 'skein blob get bafk… --out film.mkv']],
+      })
+      .option(
+        '--out <file>',
+        'Write to this file instead of standard output; `-` forces standard output even on a terminal',
+      ),
   ).action(action(context, (cid: string, flags: BlobFlags) => get(context.io, cid, flags)));
   verb(
-    blob.command('list').alias('ls').description('blobs on the node, least recently used first'),
+    blob
+      .command('list')
+      .alias('ls')
+      .document({
+        summary: "List the node's blobs, least recently used first",
+        examples: [['List the blobs', 'skein blob list']],
+      }),
   ).action(action(context, (flags: BlobFlags) => list(context.io, flags)));
   withNode(
-    blob
-      .command('verify [cid...]')
-      .description(
-        'compare every digest of these blobs, or of all on the node; damaged copies are removed',
-      ),
+    blob.command('verify [cid...]').document({
+      summary: 'Verify checksums and remove corrupt copies',
+      details: ['The exit code is 1 if a blob was corrupt.'],
+      arguments: { cid: 'The blobs to verify (default: all blobs on the node)' },
+      examples: [['Verify all blobs on the node', 'skein blob verify']],
+    }),
   ).action(action(context, (cids: string[], flags: BlobFlags) => verify(context.io, cids, flags)));
   withNode(
-    blob
-      .command('pin <cid...>')
-      .description('keep copies on the node until they are unpinned, whatever happens'),
+    blob.command('pin <cid...>').document({
+      summary: 'Protect blobs on the node from eviction',
+      examples: [['Keep a blob until it is unpinned', 'skein blob pin bafk…']],
+    }),
   ).action(
     action(context, (cids: string[], flags: BlobFlags) => pin(context.io, cids, 'pin', flags)),
   );
-  withNode(blob.command('unpin <cid...>').description('keep them as any other')).action(
+  withNode(
+    blob.command('unpin <cid...>').document({
+      summary: 'Allow pinned blobs to be evicted again',
+      examples: [['Unpin a blob', 'skein blob unpin bafk…']],
+    }),
+  ).action(
     action(context, (cids: string[], flags: BlobFlags) => pin(context.io, cids, 'unpin', flags)),
   );
   verb(
     blob
       .command('gc')
-      .description('remove from the node what no run needs any more')
-      .option('--dry-run', 'only say what would go'),
+      .document({
+        summary: "Remove the node's blobs that no run needs",
+        examples: [['Preview what would be removed', 'skein blob gc --dry-run']],
+      })
+      .option('--dry-run', 'List the blobs without removing them'),
   ).action(action(context, (flags: BlobFlags) => gc(context.io, flags)));
-  withNode(blob.command('rm <cid...>').description('remove copies on the node')).action(
-    action(context, (cids: string[], flags: BlobFlags) => remove(context.io, cids, flags)),
-  );
+  withNode(
+    blob.command('rm <cid...>').document({
+      summary: "Remove the node's copies of blobs",
+      details: [
+        'Copies on other nodes are kept. Once a node may have received the request, it is not retried on another node.',
+      ],
+      examples: [['Remove a blob from the node', 'skein blob rm bafk…']],
+    }),
+  ).action(action(context, (cids: string[], flags: BlobFlags) => remove(context.io, cids, flags)));
 };
 
 function pathOf(cid: string): string {
@@ -107,7 +141,10 @@ async function putFile(io: CliIo, client: Client, file: string): Promise<BlobSto
       (offset) => metered(offset, source.from(offset)),
       (offset) => {
         meter.end();
-        line(io.stderr, `the connection broke; goes on at ${size(offset)} of ${size(source.size)}`);
+        line(
+          io.stderr,
+          `the connection broke; resuming at ${size(offset)} of ${size(source.size)}`,
+        );
       },
     );
   } finally {
@@ -121,8 +158,8 @@ async function get(io: CliIo, cid: string, flags: BlobFlags): Promise<ExitCode> 
   const api = pathOf(cid);
   const { out } = flags;
   if (out === undefined && io.stdout.isTTY) {
-    throw new SkeinError('OPTION_INVALID', 'A file is not written to a terminal', {
-      hint: 'Name a file with --out FILE, redirect stdout, or insist with --out -.',
+    throw new SkeinError('OPTION_INVALID', 'Refusing to write a blob to a terminal', {
+      hint: 'Use --out FILE, redirect stdout, or force it with --out -.',
     });
   }
   const file = out === undefined || out === '-' ? undefined : path.resolve(io.cwd, out);
@@ -150,8 +187,8 @@ export async function untilHere(
     if (whole) return;
     say(
       total === 0
-        ? 'looking for a node that has it'
-        : `${size(bytesHere)} of ${size(total)} are here`,
+        ? 'looking for a node that has the file'
+        : `fetched ${size(bytesHere)} of ${size(total)}`,
     );
   }
 }
@@ -212,7 +249,7 @@ const columns = (now: number): Column<BlobListJson['blobs'][number]>[] => [
   { head: 'BLOB', cell: (blob) => blob.cid },
   { head: 'SIZE', cell: (blob) => size(blob.size) },
   { head: 'USED', cell: (blob) => (blob.usedAt === null ? '' : age(now - timeOf(blob.usedAt))) },
-  { head: 'STANDING', cell: (blob) => blob.standing ?? (blob.pinned ? 'pinned' : '') },
+  { head: 'STATUS', cell: (blob) => blob.standing ?? (blob.pinned ? 'pinned' : '') },
 ];
 
 async function list(io: CliIo, flags: BlobFlags): Promise<ExitCode> {
@@ -240,14 +277,14 @@ async function verify(io: CliIo, cids: readonly string[], flags: BlobFlags): Pro
       const { fits } = await client.post<BlobVerifiedJson>(`${pathOf(cid)}:verify`);
       if (fits) continue;
       damaged++;
-      line(io.stderr, `${cid} was damaged and is removed from this node`);
+      line(io.stderr, `${cid} was corrupt and has been removed from this node`);
     } catch (error) {
       // The node removed the blob after it was listed.
       if (named || !isSkeinError(error, 'BLOB_NOT_FOUND')) throw error;
       gone++;
     }
   }
-  line(io.stdout, `${all.length - damaged - gone} of ${all.length - gone} blobs are whole`);
+  line(io.stdout, `${all.length - damaged - gone} of ${all.length - gone} blobs are intact`);
   return damaged === 0 ? exitCodes.ok : exitCodes.runFailed;
 }
 
@@ -271,9 +308,7 @@ async function gc(io: CliIo, flags: BlobFlags): Promise<ExitCode> {
     body: { dryRun },
   });
   const parts =
-    sweep.parts === 0
-      ? ''
-      : ` and ${sweep.parts} that ${sweep.parts === 1 ? 'is' : 'are'} not whole`;
+    sweep.parts === 0 ? '' : ` and ${sweep.parts} incomplete ${sweep.parts === 1 ? 'one' : 'ones'}`;
   const empty = `${dryRun ? 'Nothing would be' : 'Nothing was'} removed.`;
   const sweepColumns: Column<BlobSweepJson['blobs'][number]>[] = [
     { head: 'BLOB', cell: ({ cid }) => cid },
@@ -289,7 +324,7 @@ async function gc(io: CliIo, flags: BlobFlags): Promise<ExitCode> {
   if (sweep.bytes > 0 || sweep.parts > 0)
     line(
       io.stderr,
-      `${sweep.count} blobs${parts}, ${size(sweep.bytes)}, ${dryRun ? 'would go' : 'are gone'}`,
+      `${dryRun ? 'Would remove' : 'Removed'} ${sweep.count} ${sweep.count === 1 ? 'blob' : 'blobs'}${parts} (${size(sweep.bytes)})`,
     );
   return exitCodes.ok;
 }
@@ -298,7 +333,7 @@ async function remove(io: CliIo, cids: readonly string[], flags: BlobFlags): Pro
   const client = clientFor(io, flags);
   for (const cid of cids) {
     await client.remove(pathOf(cid));
-    line(io.stderr, `${cid} is removed from this node`);
+    line(io.stderr, `${cid} was removed from this node`);
   }
   return exitCodes.ok;
 }

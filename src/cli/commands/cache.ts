@@ -16,17 +16,28 @@ interface CacheFlags extends EndpointFlags {
 type Cache = CacheListJson['caches'][number];
 
 export const addCache: AddVerb = (program, context) => {
-  const cache = program
-    .command('cache')
-    .description('folders that runs keep for later ones, by key, on all nodes');
+  const cache = program.command('cache').document({
+    summary: 'List and delete dependency caches',
+    details: [
+      'A cache holds the directories that a module saves with `cache: { key, paths }` for later runs. These commands cover all nodes.',
+    ],
+  });
   const verb = (command: Command): Command => withNode(command.addOption(outputOption()));
-  verb(cache.command('list').alias('ls').description('which there are, newest first')).action(
-    action(context, (flags: CacheFlags) => list(context.io, flags)),
-  );
   verb(
     cache
-      .command('rm <key...>')
-      .description('remove what was kept under these keys, also from nodes that are away'),
+      .command('list')
+      .alias('ls')
+      .document({
+        summary: 'List caches, newest first',
+        examples: [['List the caches', 'skein cache list']],
+      }),
+  ).action(action(context, (flags: CacheFlags) => list(context.io, flags)));
+  verb(
+    cache.command('rm <key...>').document({
+      summary: 'Delete caches from all nodes, including offline ones',
+      arguments: { key: 'A cache key, as shown by `skein cache list`' },
+      examples: [['Delete a cache', 'skein cache rm npm-linux']],
+    }),
   ).action(action(context, (keys: string[], flags: CacheFlags) => remove(context.io, keys, flags)));
 };
 
@@ -60,7 +71,7 @@ async function remove(io: CliIo, keys: readonly string[], flags: CacheFlags): Pr
   const gone = await clientFor(io, flags).post<CacheListJson>('/api/v1/caches:remove', {
     body: { keys },
   });
-  print(io, flags, gone, 'Nothing was kept under these keys.');
-  if (gone.count > 0) line(io.stderr, `${size(gone.bytes)} are removed`);
+  print(io, flags, gone, 'No caches have these keys.');
+  if (gone.count > 0) line(io.stderr, `Removed ${size(gone.bytes)}`);
   return exitCodes.ok;
 }

@@ -11,11 +11,20 @@ interface ClusterFlags extends WriteFlags {
 }
 
 export const addCluster: AddVerb = (program, context) => {
-  const cluster = program.command('cluster').description('when machines are lost for good');
+  const cluster = program.command('cluster').document({
+    summary: 'Recover from a permanent loss of quorum',
+  });
   withWrite(
     cluster
       .command('recover')
-      .description('go on with all runs without those who are out of reach')
+      .document({
+        summary: 'Take over all runs from unreachable voters',
+        details: [
+          'When a majority of the voters is unreachable, the remaining nodes leave the existing runs to them. If those voters are permanently lost, run this command on one of the remaining nodes to continue all runs without them.',
+          'Exclusive modules keep waiting until each lost node returns or is confirmed to be off with `skein node vouch`. A node that returns rejoins automatically, and its work is merged.',
+        ],
+        examples: [['Continue without the lost voters', 'skein cluster recover']],
+      })
       .addOption(outputOption()),
   ).action(action(context, (flags: ClusterFlags) => recover(context.io, flags)));
 };
@@ -26,8 +35,8 @@ async function recover(io: CliIo, flags: ClusterFlags): Promise<ExitCode> {
   });
   printOne(io, flags.output, status, status.cellId ?? '', () =>
     [
-      'Goes on with all runs. Who was out of reach comes back by itself, and brings what it did alone.',
-      'Effectful modules and those with limits wait until each of them is back, or: skein node vouch NAME',
+      'The cluster has taken over all runs. Unreachable nodes that return will rejoin automatically, and their work will be merged.',
+      'Effectful modules and modules with limits wait until those nodes return. If a node is off, confirm it: skein node vouch NAME',
     ].join('\n'),
   );
   return exitCodes.ok;

@@ -15,10 +15,18 @@ interface KeyFlags {
 export const addKey: AddVerb = (program, context) => {
   program
     .command('key')
-    .description('the cluster key')
+    .document({
+      summary: 'Show the cluster key',
+    })
     .command('show')
-    .description('print the key as the start of a join line; whoever has it is a member')
-    .option('--key-file <file>', 'where the key is, if not at the usual place')
+    .document({
+      summary: 'Print a command that starts a node with the cluster key',
+      details: [
+        'Anyone who has the key can join the cluster and run commands on its nodes, so keep it secret. If the new node cannot find the cluster by mDNS, add `--bootstrap` with the address of an existing node.',
+      ],
+      examples: [['Print the command to run on a new node', 'skein key show']],
+    })
+    .option('--key-file <file>', 'Read the key from this file instead of the default location')
     .action(action(context, (flags: KeyFlags) => show(context.io, flags)));
 };
 
@@ -32,7 +40,7 @@ function show(io: CliIo, flags: KeyFlags): ExitCode {
   if ((fromEnvironment ?? '') === '' && !existsSync(keyFile)) {
     throw new SkeinError('OPTION_INVALID', `There is no cluster key at ${keyFile} yet`, {
       option: 'key-file',
-      hint: 'The first node that starts makes one; or name its file with --key-file.',
+      hint: 'Start a node to generate a key, or give the path of an existing one with --key-file.',
     });
   }
   const key = loadClusterKey({ key: fromEnvironment ?? '', keyFile, env: io.env });

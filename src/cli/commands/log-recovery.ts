@@ -62,7 +62,7 @@ export async function recover(
     const present = logFolder(place.dataDir);
     if (plan.step !== 'none' && place.folder !== present && existsSync(present)) {
       const { runs } = dataOf(checkLog(present, nodeId));
-      line(io.stdout, `The present log, with ${runs} runs, is set aside.`);
+      line(io.stdout, `The current log, with ${runs} runs, will be set aside.`);
     }
     if (plan.step === 'none') return exitCodes.ok;
     if (flags.yes !== true && !(await confirmed(io))) {
@@ -89,26 +89,26 @@ function planFor(
 ): { readonly step: Step; readonly text: string } {
   const names = others.map(({ name }) => oneLine(name)).join(', ') || 'other nodes';
   if (inspected.type === 'blank' || salvaged.state.runs.size === 0)
-    throw new SkeinError('LOG_DAMAGED', `No run can be read in ${folder}`, {
-      hint: 'Nothing was changed. To start anew, move this folder away.',
+    throw new SkeinError('LOG_DAMAGED', `The log in ${folder} contains no readable runs`, {
+      hint: 'Nothing was changed. To start with an empty log, move this directory away.',
     });
   if (inspected.type === 'whole' && (isAlone || !force))
     return isAside(folder)
       ? { step: 'use', text: 'The node will start with this log.' }
-      : { step: 'none', text: 'This log is whole: start the node.' };
+      : { step: 'none', text: 'The log is intact. You can start the node.' };
   const isWhole = salvaged.losses.length + salvaged.missing === 0;
   if (inspected.type === 'damaged' && inspected.damage.file === 'identity' && isWhole && !force)
     return {
       step: 'identity',
-      text: `Only the file \`identity\` is lost: it is made again. Not if this is an old copy of the log: then start ${names} instead, and this node gets a new one.`,
+      text: `Only the file \`identity\` is lost, and it will be recreated. Do not continue if this is an old copy of the log: start ${names} instead, and this node will receive a current log.`,
     };
   if (!isAlone && !force)
-    throw new SkeinError('LOG_DAMAGED', `${names} may have the whole log`, {
-      hint: `Start the node on each, and then this one: it gets the log from them. If they are gone for good, --force makes a cluster of its own of what can be read here; its runs get new ids.`,
+    throw new SkeinError('LOG_DAMAGED', `${names} may have an intact copy of the log`, {
+      hint: 'Start those nodes and then this one, which will receive the log from them. If they are permanently lost, use --force to create a separate cluster from the readable entries; its runs get new IDs.',
     });
   return {
     step: 'rebuild',
-    text: `The node will start with the ${salvaged.state.runs.size} runs that can be read${isAlone ? '' : ', as a cluster of its own'}; the damaged log is kept.`,
+    text: `The node will start with the ${salvaged.state.runs.size} readable runs${isAlone ? '' : ', as a separate cluster'}; the damaged log will be kept.`,
   };
 }
 
@@ -121,15 +121,15 @@ async function perform(
 ): Promise<string> {
   if (step === 'identity') {
     if (await renewIdentity(checked, node)) return `Done: start the node on ${dataDir}`;
-    throw new SkeinError('LOG_DAMAGED', 'The log does not say that it is of this node', {
-      hint: 'With --force it becomes the log of a cluster of its own.',
+    throw new SkeinError('LOG_DAMAGED', 'The log does not show that it belongs to this node', {
+      hint: 'Use --force to create a separate cluster from it.',
     });
   }
   const rebuilt = step === 'rebuild' ? await rebuildLog(dataDir, checked, node, now) : undefined;
   const aside = useLog(dataDir, rebuilt?.folder ?? folder, now);
   const paused = (rebuilt?.paused ?? []).map(
     ({ shortId }) =>
-      `Paused, since effectful modules may have been executed: skein runs resume ${shortId}`,
+      `Run ${shortId} was paused because its effectful modules may already have run. To continue it: skein runs resume ${shortId}`,
   );
   return [
     ...(aside === '' ? [] : [`Set aside: ${aside}`]),
@@ -140,8 +140,11 @@ async function perform(
 
 async function confirmed(io: CliIo): Promise<boolean> {
   if (!io.stdout.isTTY)
-    throw new SkeinError('OPTION_INVALID', 'Nothing was changed: without a terminal, say --yes');
-  io.stdout.write('Go on? [y/N] ');
+    throw new SkeinError(
+      'OPTION_INVALID',
+      'Nothing was changed: --yes is required without a terminal',
+    );
+  io.stdout.write('Continue? [y/N] ');
   for await (const chunk of io.stdin) return /^y(?:es)?$/i.test(String(chunk).trim());
   return false;
 }
@@ -178,14 +181,21 @@ function describe(log: CheckedLog): string {
   const data = dataOf(log);
   const { lost } = data;
   const rows: [string, string][] = [
-    ['State', data.damage === '' ? data.state : `damaged (${data.damage})`],
-    ['Runs', `${data.runs} can be read, ${data.live} of them live; ${data.results} results`],
-    ['Up to', `entry ${data.lastEntry}${data.lastAt === null ? '' : ` of ${data.lastAt}`}`],
+    [
+      'State',
+      data.state === 'whole'
+        ? 'intact'
+        : data.damage === ''
+          ? data.state
+          : `damaged (${data.damage})`,
+    ],
+    ['Runs', `${data.runs} readable, ${data.live} of them active; ${data.results} results`],
+    ['Up to', `entry ${data.lastEntry}${data.lastAt === null ? '' : ` at ${data.lastAt}`}`],
   ];
   if (lost.places.length > 0 || lost.entries > 0)
-    rows.push(['Lost', `${size(lost.bytes)} that cannot be read, ${lost.entries} or more entries`]);
+    rows.push(['Lost', `${size(lost.bytes)} unreadable, at least ${lost.entries} entries`]);
   const copies = data.others.map(oneLine).join(', ');
-  rows.push(['Copies', copies || (log.isAlone ? 'none' : 'nobody knows')]);
+  rows.push(['Copies', copies || (log.isAlone ? 'none' : 'unknown')]);
   return [data.folder, ...rows.map(([head, text]) => `  ${`${head}:`.padEnd(8)}${text}`)].join(
     '\n',
   );
@@ -213,8 +223,8 @@ function placeOf(io: CliIo, dir: string | undefined): Place {
   throw new SkeinError(
     'OPTION_INVALID',
     only === undefined
-      ? `There is no data directory in ${dataRoot(io.env)}: name one`
-      : `There are several data directories, name one: ${found.join(' ')}`,
+      ? `There is no data directory in ${dataRoot(io.env)}; pass one as an argument`
+      : `There are several data directories; pass one as an argument: ${found.join(' ')}`,
   );
 }
 
@@ -232,8 +242,8 @@ async function lockOf(dataDir: string, io: CliIo): ReturnType<typeof acquireData
     return await acquireDataDir({ dataDir, env: io.env });
   } catch (error) {
     if (!isSkeinError(error, 'DATA_DIR_LOCKED')) throw error;
-    throw new SkeinError('DATA_DIR_LOCKED', `The node of ${dataDir} is running`, {
-      hint: 'Stop it, and type this again.',
+    throw new SkeinError('DATA_DIR_LOCKED', `A node is running in ${dataDir}`, {
+      hint: 'Stop the node, then run this command again.',
     });
   }
 }

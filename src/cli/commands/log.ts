@@ -6,15 +6,26 @@ import type { CheckFlags, RecoverFlags } from './log-recovery.ts';
 import { outputOption } from '../output/output.ts';
 import { action, type AddVerb } from '../verb.ts';
 
+const DIR_ARGUMENT =
+  "The node's data directory (default: `SKEIN_DATA_DIR`, or the user's only data directory)";
+
 export const addLog: AddVerb = (program, context) => {
-  const log = program
-    .command('log')
-    .description('the log on the disk of a node (what modules printed: skein logs)');
+  const log = program.command('log').document({
+    summary: "Check and recover a node's Raft log",
+    details: [
+      'The Raft log holds the state of the cluster. For the output of modules, use `skein logs`.',
+    ],
+  });
   log
     .command('check [dir]')
-    .description(
-      'what can be read of the log in a data directory, and of those that were set aside',
-    )
+    .document({
+      summary: 'Check a Raft log for damage',
+      details: [
+        'The report shows how many runs and results are readable, what is lost, and which other nodes have copies. Logs that were set aside are checked too. Nothing is changed. The exit code is 1 if the log is damaged.',
+      ],
+      arguments: { dir: DIR_ARGUMENT },
+      examples: [['Check the log in a data directory', 'skein log check /var/lib/skein']],
+    })
     .addOption(outputOption())
     .action(
       action(context, async (dir: string | undefined, flags: CheckFlags) =>
@@ -23,11 +34,26 @@ export const addLog: AddVerb = (program, context) => {
     );
   log
     .command('recover [dir]')
-    .description(
-      'make a stopped node start with what can be read; also puts back what was set aside',
+    .document({
+      summary: 'Rebuild a damaged Raft log from its readable entries',
+      details: [
+        'The node must be stopped. The command shows what is readable and asks for confirmation. The damaged log is kept. To restore a log that was set aside, pass its `log-set-aside-TIME` directory.',
+        'If other nodes may have a copy of the log, the command exits with code 6: start those nodes and then this one, and they repair it.',
+      ],
+      arguments: { dir: DIR_ARGUMENT },
+      examples: [
+        ['Recover the log of a single node', 'skein log recover /var/lib/skein'],
+        [
+          'Recover after all other nodes were permanently lost',
+          'skein log recover /var/lib/skein --force --yes',
+        ],
+      ],
+    })
+    .option('--yes', 'Skip the confirmation; required without a terminal')
+    .option(
+      '--force',
+      'Recover even if other nodes may have copies; the node becomes a separate cluster and its runs get new IDs',
     )
-    .option('--yes', 'do not ask')
-    .option('--force', 'also if other machines may have copies: it becomes a cluster of its own')
     .action(
       action(context, async (dir: string | undefined, flags: RecoverFlags) =>
         (await import('./log-recovery.ts')).recover(context.io, dir, flags),

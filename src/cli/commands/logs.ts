@@ -38,27 +38,37 @@ interface LogsFlags extends EndpointFlags {
 
 export const addLogs: AddVerb = (program, context) => {
   addTo(
-    program
-      .command('logs <run> [module]')
-      .description('what a module printed, or all modules of a run'),
+    program.command('logs <run> [module]').document({
+      summary: 'Print the output of a run or module',
+      details: [
+        'For one module, the output is printed as it was written, oldest execution first. Notes such as `--- attempt 2 on node3` go to stderr. For a `foreach` module, the output of its items is printed.',
+        "For a whole run, each line is prefixed with its module's name. A line that is redrawn, such as a progress bar, is shown after 1 second, then at doubling intervals of up to 30 seconds, and once more when it ends. `-o jsonl` prints the log events of the HTTP API with a `module` field, in which an item is named like `test[1]`.",
+        'With `--follow`, the exit code is 0 if the module or run succeeded, and 1 otherwise.',
+      ],
+      examples: [
+        ['Follow all modules of the most recent run', 'skein logs latest -f'],
+        ['Print the last 50 lines of one module', 'skein logs 7f01 build --tail 50'],
+      ],
+    }),
     context,
   );
 };
 
 export function addTo(command: Command, context: VerbContext): void {
   withNode(command)
-    .option(
-      '-f, --follow',
-      'go on with what is printed, until the end; the exit code tells how it ended',
-    )
+    .option('-f, --follow', 'Stream new output until the module or run finishes')
     .option(
       '--tail <n>',
-      'of what is there already only the last lines of each module',
+      'Show only the last n lines of the existing output of each module',
       wholeNumber(0, LOG_TAIL_LINES_MAX),
     )
-    .option('--attempt <n>', 'only this attempt', wholeNumber(1, RETRY_ATTEMPTS_MAX))
+    .option(
+      '--attempt <n>',
+      'Show only the output of this attempt',
+      wholeNumber(1, RETRY_ATTEMPTS_MAX),
+    )
     .addOption(
-      new Option('-o, --output <format>', 'how to print')
+      new Option('-o, --output <format>', 'Set the output format')
         .choices(['text', 'jsonl'])
         .default('text'),
     )
@@ -124,7 +134,7 @@ async function ofOne(
     line(
       io.stderr,
       flags.attempt === undefined
-        ? `--- ${module} is ${end.phase} and was not executed`
+        ? `--- ${module} is ${end.phase} and has not run`
         : `--- ${module} has no attempt ${flags.attempt}`,
     );
   return flags.follow === true && end.phase !== 'succeeded' && end.phase !== 'cached'

@@ -27,21 +27,43 @@ interface ModuleFlags extends EndpointFlags {
 }
 
 export const addModule: AddVerb = (program, context) => {
-  const module = program.command('module').description('look at the modules of a run');
+  const module = program.command('module').document({
+    summary: 'Inspect the modules of a run',
+  });
   withNode(
     module
       .command('list <run>')
       .alias('ls')
-      .description('the modules of a run')
+      .document({
+        summary: 'List the modules of a run',
+        examples: [
+          ['List the modules of the most recent run', 'skein module list latest'],
+          ['Include artifacts, limits and dependencies', 'skein module list 7f01 -o wide'],
+        ],
+      })
       .addOption(outputOption()),
   ).action(action(context, (run: string, flags: ModuleFlags) => list(context.io, run, flags)));
-  addTo(module.command('logs <run> <module>').description('what a module printed'), context);
+  addTo(
+    module.command('logs <run> <module>').document({
+      summary: 'Print the output of a module',
+      details: ['This is the same as `skein logs` with a module name.'],
+      examples: [["Follow a module's output", 'skein module logs 7f01 build -f']],
+    }),
+    context,
+  );
   withNode(
     module
       .command('explain <run> [module]')
-      .description(
-        'why a module is not running, for every node; without one: why those that are ready are not',
-      )
+      .document({
+        summary: 'Explain why a module is not running',
+        details: [
+          'The first line gives the reason, and one line for each node follows. Without a module name, all ready modules of the run are explained.',
+        ],
+        examples: [
+          ['Explain one module', 'skein module explain 7f01 deploy'],
+          ['Explain all ready modules of the most recent run', 'skein module explain latest'],
+        ],
+      })
       .addOption(outputOption()),
   ).action(
     action(context, (run: string, name: string | undefined, flags: ModuleFlags) =>
@@ -171,7 +193,7 @@ const columns = (now: number): Column<ModuleJson>[] => [
  */
 function filesCell({ files, phase }: ModuleJson): string {
   const names = oneLine(Object.keys(files).join(','));
-  return names === '' || phase === 'succeeded' ? names : `${names} (of a failure)`;
+  return names === '' || phase === 'succeeded' ? names : `${names} (from a failed attempt)`;
 }
 
 /** Lists the nodes that store the module's artifacts, with offline nodes in parentheses. */

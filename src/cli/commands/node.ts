@@ -25,27 +25,64 @@ interface VouchFlags extends NodeFlags {
 }
 
 export const addNode: AddVerb = (program, context) => {
-  const node = program.command('node').description('look at nodes');
+  const node = program.command('node').document({
+    summary: 'List, inspect and drain nodes',
+  });
   withNode(
-    node.command('list').alias('ls').description('all known nodes').addOption(outputOption()),
+    node
+      .command('list')
+      .alias('ls')
+      .document({
+        summary: 'List all known nodes',
+        details: ['The node that answers the request is marked with `*`.'],
+        examples: [
+          ['List the nodes', 'skein node list'],
+          ['Include labels, tools and addresses', 'skein node list -o wide'],
+        ],
+      })
+      .addOption(outputOption()),
   ).action(action(context, (flags: NodeFlags) => list(context.io, flags)));
   withNode(
     node
       .command('view <node>')
-      .description('one node (name or peer id): what it has, what it does')
+      .document({
+        summary: "Show a node's resources and running modules",
+        examples: [['Show the node named anser', 'skein node view anser']],
+      })
       .addOption(outputOption()),
   ).action(action(context, (name: string, flags: NodeFlags) => view(context.io, name, flags)));
   addDrain(
-    node.command('drain <node>').description('give a node (name or peer id) no further modules'),
+    node.command('drain <node>').document({
+      summary: 'Stop scheduling modules on a node',
+      details: ['Modules that are already running on the node finish normally.'],
+      examples: [['Drain a node before maintenance', 'skein node drain anser']],
+    }),
     context,
     'drain',
   );
-  addDrain(node.command('undrain <node>').description('give it modules again'), context, 'undrain');
+  addDrain(
+    node.command('undrain <node>').document({
+      summary: 'Resume scheduling modules on a drained node',
+      examples: [['Put a node back into service', 'skein node undrain anser']],
+    }),
+    context,
+    'undrain',
+  );
   withWrite(
     node
       .command('vouch <node>')
-      .description('say that a node out of reach is off: nothing waits for it any more')
-      .option('--by <name>', 'who has seen it (default: the user)')
+      .document({
+        summary: 'Confirm that an unreachable node is off (manual fencing)',
+        details: [
+          'An unreachable node may still be running exclusive modules: those that are `effectful` or hold a `mutex` or `limit`. The cluster does not start them elsewhere until the node returns or is confirmed to be off.',
+          'Check that the node really is off. Otherwise an exclusive module may run on two nodes at once. To automate the check, start the nodes with `--fence`.',
+        ],
+        examples: [['Confirm that the node anser is off', 'skein node vouch anser']],
+      })
+      .option(
+        '--by <name>',
+        'Record who confirmed that the node is off (default: the current user)',
+      )
       .addOption(outputOption()),
   ).action(action(context, (name: string, flags: VouchFlags) => vouch(context.io, name, flags)));
 };
@@ -58,7 +95,7 @@ function addDrain(command: Command, context: VerbContext, verb: 'drain' | 'undra
 
 /** This column is shown only if at least one node reports a condition. */
 const troubleColumn: Column<NodeJson> = {
-  head: 'TROUBLE',
+  head: 'CONDITIONS',
   cell: ({ troubles = [] }) => oneLine(troubles.map(({ code }) => code).join(',')),
 };
 
@@ -122,18 +159,21 @@ async function view(io: CliIo, name: string, flags: NodeFlags): Promise<ExitCode
 function describe(node: NodeJson, work: NodeWorkJson, now: number): string {
   const { capabilities } = node;
   const rows: [string, string][] = [
-    ['Node', `${oneLine(node.name)} (${node.nodeId})${node.self ? ', which answers' : ''}`],
+    ['Node', `${oneLine(node.name)} (${node.nodeId})${node.self ? ', serving this request' : ''}`],
     [
       'State',
-      `${node.state}, ${node.role}${node.self ? '' : `, heard of ${age(node.lastSeenMs)} ago`}`,
+      `${node.state}, ${node.role}${node.self ? '' : `, last seen ${age(node.lastSeenMs)} ago`}`,
     ],
-    ...(node.troubles ?? []).map((trouble): [string, string] => ['Trouble', troubleText(trouble)]),
+    ...(node.troubles ?? []).map((trouble): [string, string] => [
+      'Condition',
+      troubleText(trouble),
+    ]),
     ['Slots', `${node.slotsUsed} of ${capabilities.slots} in use, load ${node.load.toFixed(2)}`],
     [
-      'Receives',
+      'Download',
       node.receiveBytesPerSecond === 0
-        ? 'files at a speed that is not measured yet'
-        : `files at ${sizeText(node.receiveBytesPerSecond)}/s`,
+        ? 'speed not measured yet'
+        : `${sizeText(node.receiveBytesPerSecond)}/s`,
     ],
     ['Memory', sizeText(capabilities.memory)],
     ['System', oneLine(`${capabilities.os}/${capabilities.arch}`)],
@@ -156,7 +196,7 @@ function describe(node: NodeJson, work: NodeWorkJson, now: number): string {
   if (work.count > shown.length) shown.push(`  … and ${work.count - shown.length} more`);
   return [
     ...lines,
-    `Executes:  ${work.count === 0 ? 'nothing' : work.count === 1 ? '1 module' : `${work.count} modules`}`,
+    `Running:   ${work.count === 0 ? 'nothing' : work.count === 1 ? '1 module' : `${work.count} modules`}`,
     ...shown,
   ].join('\n');
 }
@@ -177,7 +217,8 @@ async function vouch(io: CliIo, name: string, flags: VouchFlags): Promise<ExitCo
     flags.output,
     status,
     name,
-    () => `${oneLine(name)} counts as off: in a few seconds nothing waits for it any more`,
+    () =>
+      `${oneLine(name)} is confirmed to be off; modules will stop waiting for it in a few seconds`,
   );
   return exitCodes.ok;
 }
@@ -196,8 +237,8 @@ async function drain(
   );
   printOne(io, flags.output, node, node.name, () =>
     verb === 'drain'
-      ? `${oneLine(node.name)} gets no further modules; what it executes it finishes`
-      : `${oneLine(node.name)} gets modules again`,
+      ? `${oneLine(node.name)} is draining: it finishes its running modules and receives no new ones`
+      : `${oneLine(node.name)} accepts modules again`,
   );
   return exitCodes.ok;
 }

@@ -24,8 +24,17 @@ export const addOpen: AddVerb = (program, context) => {
   withNode(
     program
       .command('open')
-      .description('open the page of a node in a browser')
-      .option('--print', 'print a link for somebody else instead, valid once and for a minute'),
+      .document({
+        summary: 'Open the web UI in a browser',
+        details: [
+          'If no browser is available, as over SSH, a login link is printed instead. Set `BROWSER` to choose the browser.',
+        ],
+        examples: [
+          ['Open the web UI', 'skein open'],
+          ['Print a login link for another user or browser', 'skein open --print'],
+        ],
+      })
+      .option('--print', 'Print a single-use login link that is valid for one minute'),
   ).action(action(context, (flags: OpenFlags) => open(context.io, flags)));
 };
 
@@ -35,7 +44,10 @@ async function open(io: CliIo, flags: OpenFlags): Promise<ExitCode> {
   const urls = flags.api?.[0] === undefined ? link.urls : [new URL(flags.api[0]).origin];
   const [url] = urls;
   if (url === undefined)
-    throw new SkeinError('API_UNREACHABLE', 'This node has no HTTP address, so it has no page');
+    throw new SkeinError(
+      'API_UNREACHABLE',
+      'This node has no web UI, because it does not listen on an HTTP port',
+    );
   const browser = flags.print === true ? undefined : browserOf(io);
   if (browser === undefined) {
     for (const one of urls) line(io.stdout, `${one}/#login=${link.login}`);
@@ -43,9 +55,9 @@ async function open(io: CliIo, flags: OpenFlags): Promise<ExitCode> {
     if (urls.length === 1 && /^(?:127\.|localhost$|\[::1\])/.test(where.hostname))
       line(
         io.stderr,
-        `Valid once, for a minute. From another machine first: ssh -L ${where.port}:${where.host} ${hostname()}`,
+        `The link works once and expires in a minute. To use it from another host, first run: ssh -L ${where.port}:${where.host} ${hostname()}`,
       );
-    else line(io.stderr, 'Valid once, for a minute.');
+    else line(io.stderr, 'The link works once and expires in a minute.');
     return exitCodes.ok;
   }
   line(io.stdout, `Opening ${url}`);
@@ -58,8 +70,8 @@ async function open(io: CliIo, flags: OpenFlags): Promise<ExitCode> {
     new Promise<[]>((resolve) => child.once('spawn', () => resolve([]))),
   ]);
   if (failed === undefined) return exitCodes.ok;
-  throw new SkeinError('OPTION_INVALID', `No browser could be started: ${failed.message}`, {
-    hint: 'skein open --print prints a link instead.',
+  throw new SkeinError('OPTION_INVALID', `Cannot start a browser: ${failed.message}`, {
+    hint: 'Run `skein open --print` to get a link instead.',
   });
 }
 

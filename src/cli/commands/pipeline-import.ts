@@ -5,10 +5,11 @@
 import { readFile, stat, writeFile } from 'node:fs/promises';
 import { readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
-import { InvalidArgumentError, type Command } from 'commander';
+import { InvalidArgumentError } from 'commander';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { ImportedFile } from '../../pipeline/import/foreign.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
+import type { DocumentedCommand } from '../help/documented-command.ts';
 import { line, type CliIo } from '../io.ts';
 import { readAll, textOf } from '../read-text.ts';
 import { action, type VerbContext } from '../verb.ts';
@@ -20,16 +21,34 @@ interface ImportFlags {
   readonly force?: boolean;
 }
 
-export function addImport(pipeline: Command, context: VerbContext): void {
+export function addImport(pipeline: DocumentedCommand, context: VerbContext): void {
   pipeline
     .command('import <file>')
-    .description(
-      'make a pipeline file of a workflow of GitHub Actions, GitLab CI or Argo, or of a recorded one (WfFormat); - for standard input',
+    .document({
+      summary: 'Convert a GitHub Actions, GitLab CI or Argo workflow',
+      details: [
+        'The format is detected automatically. Recorded workflows in WfFormat are also accepted; their modules sleep for the recorded run times. Anything that cannot be converted is listed on stderr with its line number.',
+      ],
+      arguments: { file: 'A workflow file, or `-` for standard input' },
+      examples: [
+        [
+          'Convert a GitHub Actions workflow',
+          'skein pipeline import .github/workflows/ci.yml --out ci.yaml',
+        ],
+        [
+          'Convert a recorded workflow with a tenth of its run times',
+          'skein pipeline import montage.json --scale 0.1',
+        ],
+      ],
+    })
+    .option(
+      '--scale <factor>',
+      'Multiply the run times of a recorded workflow by this factor',
+      positive,
     )
-    .option('--scale <factor>', 'multiply recorded run times', positive)
-    .option('--burn', 'modules of a recorded workflow keep their cores busy in place of sleeping')
-    .option('--out <file>', 'write to this file in place of standard output (-)')
-    .option('--force', 'replace the file when it exists')
+    .option('--burn', 'Make the modules of a recorded workflow use the CPU instead of sleeping')
+    .option('--out <file>', 'Write to this file instead of standard output (`-`)')
+    .option('--force', 'Overwrite the output file if it exists')
     .action(
       action(context, (file: string, flags: ImportFlags) => importFile(context.io, file, flags)),
     );
@@ -51,9 +70,13 @@ async function importFile(
   const text = textOf(bytes, shown);
   if (!isRecorded(text)) {
     if (scale !== undefined || burn !== undefined)
-      throw new SkeinError('OPTION_INVALID', '--scale and --burn are for recorded workflows', {
-        hint: `${shown} is none.`,
-      });
+      throw new SkeinError(
+        'OPTION_INVALID',
+        '--scale and --burn apply only to recorded workflows',
+        {
+          hint: `Omit these options: ${shown} is not in WfFormat.`,
+        },
+      );
     return importWritten(io, { text, shown, file, out, force });
   }
   const { yaml, workflow, notes } = importWorkflow(text, {
@@ -66,7 +89,7 @@ async function importFile(
   const edges = workflow.tasks.reduce((sum, { parents }) => sum + parents.length, 0);
   line(
     io.stderr,
-    `Imported ${workflow.tasks.length} tasks with ${edges} needs${out === undefined ? '' : ` into ${out}`}`,
+    `Imported ${workflow.tasks.length} tasks with ${edges} dependencies${out === undefined ? '' : ` into ${out}`}`,
   );
   for (const note of notes) line(io.stderr, `note: ${note}`);
   return exitCodes.ok;
@@ -114,7 +137,7 @@ async function importWritten(
   if (out === undefined && parts.length > 0)
     line(
       io.stderr,
-      `It uses ${parts.map(({ name }) => name).join(', ')}: with --out FILE they are written beside it`,
+      `The pipeline uses ${parts.map(({ name }) => name).join(', ')}; pass --out FILE to write those files next to it`,
     );
   else await tellProblems(io, first, out);
   return exitCodes.ok;
@@ -152,7 +175,7 @@ async function tellProblems(
     await loadPipeline({ text: yaml, file: resolve(io.cwd, out ?? 'pipeline.yaml') });
   } catch (error) {
     if (!isSkeinError(error)) throw error;
-    line(io.stderr, `Some of it has to be mended by hand:\n${error.message}`);
+    line(io.stderr, `The imported pipeline needs manual fixes:\n${error.message}`);
   }
 }
 
@@ -189,7 +212,7 @@ async function readBytes(path: string, file: string): Promise<Uint8Array> {
     refuse(code === 'ENOENT' ? 'no such file' : `the file cannot be read: ${message}`);
   const { size } = await stat(path).catch(fault);
   if (size > WORKFLOW_FILE_BYTES_MAX)
-    refuse(`the file has ${size} bytes; a workflow has at most ${WORKFLOW_FILE_BYTES_MAX}`);
+    refuse(`the file is ${size} bytes, but the limit for a workflow is ${WORKFLOW_FILE_BYTES_MAX}`);
   return readFile(path).catch(fault);
 }
 
@@ -200,7 +223,7 @@ async function writeOut(path: string, out: string, yaml: string, force: boolean)
     const { code, message } = error as NodeJS.ErrnoException;
     if (code === 'EEXIST')
       throw new SkeinError('OPTION_INVALID', `--out ${out}: the file exists`, {
-        hint: 'Name another file, or replace it with --force.',
+        hint: 'Choose another file, or overwrite it with --force.',
       });
     throw new SkeinError('OPTION_INVALID', `--out ${out} cannot be written: ${message}`);
   }

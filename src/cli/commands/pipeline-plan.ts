@@ -2,17 +2,18 @@
  * `skein pipeline plan FILE`: shows how a pipeline would be scheduled, without running it.
  * `--cluster` uses the current nodes.
  */
-import { InvalidArgumentError, type Command } from 'commander';
+import { InvalidArgumentError } from 'commander';
 import type { Workers } from '../../core/plan/preview/schedule.ts';
 import { SkeinError } from '../../errors.ts';
 import { parseSize, SIZE_FORM } from '../../pipeline/text/units.ts';
 import type { EndpointFlags } from '../client/endpoints.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
+import type { DocumentedCommand } from '../help/documented-command.ts';
 import { line, type CliIo } from '../io.ts';
 import { PLAN_SLOTS_MAX, PLAN_WORKERS_MAX } from '../limits.ts';
 import { printData } from '../output/output.ts';
 import type { ParamFlags } from '../params.ts';
-import { compileFile } from './run.ts';
+import { compileFile, PIPELINE_ARGUMENT } from './run.ts';
 import { action, clientFor, wholeNumber, withNode, type VerbContext } from '../verb.ts';
 
 interface PlanFlags extends ParamFlags, EndpointFlags {
@@ -28,24 +29,36 @@ interface PlanFlags extends ParamFlags, EndpointFlags {
  * Defines the `plan` command.
  * @param command It already has the options for pipeline parameters.
  */
-export function addPlan(command: Command, context: VerbContext): void {
+export function addPlan(command: DocumentedCommand, context: VerbContext): void {
   withNode(command)
-    .description(
-      'the waves in which modules can start, the critical path, and with --workers how long the run takes',
-    )
+    .document({
+      summary: 'Show how a pipeline would be scheduled, without running it',
+      details: [
+        'The plan lists the critical path and the waves of modules that can run in parallel. `--workers` estimates the duration on identical workers. `--cluster` predicts the placement on the current nodes, using durations and file sizes from the last successful run of the pipeline.',
+      ],
+      arguments: { file: PIPELINE_ARGUMENT },
+      examples: [
+        [
+          'Estimate the duration on 4 workers with 8 slots each',
+          'skein pipeline plan pipeline.yaml --workers 4 --slots 8',
+        ],
+        ['Predict where each module would run', 'skein pipeline plan pipeline.yaml --cluster'],
+      ],
+    })
     .option(
       '--workers <n>',
-      'play the run on so many workers, without running anything',
+      'Simulate the run on this many workers',
       wholeNumber(1, PLAN_WORKERS_MAX),
     )
-    .option('--slots <n>', 'cpu slots of each worker (default: 1)', wholeNumber(1, PLAN_SLOTS_MAX))
-    .option('--memory <size>', 'memory of each worker (default: enough)', size)
     .option(
-      '--cluster',
-      'play it on the nodes of the running cluster, with durations and sizes of files as in its last run: where each module goes',
+      '--slots <n>',
+      'Give each worker this many CPU slots (default: 1)',
+      wholeNumber(1, PLAN_SLOTS_MAX),
     )
-    .option('--all', 'every name, however many')
-    .option('--json', 'as data, with the start of each module')
+    .option('--memory <size>', 'Give each worker this much memory (default: unlimited)', size)
+    .option('--cluster', 'Simulate the run on the nodes of the running cluster')
+    .option('--all', 'List all modules instead of truncating long lists')
+    .option('--json', 'Print the plan as JSON, including the start time of each module')
     .action(action(context, (file: string, flags: PlanFlags) => plan(context.io, file, flags)));
 }
 
@@ -59,7 +72,7 @@ async function plan(io: CliIo, file: string, flags: PlanFlags): Promise<ExitCode
     if (workers !== undefined)
       throw new SkeinError(
         'OPTION_INVALID',
-        '--cluster takes the nodes that there are: it goes with none of --workers, --slots and --memory',
+        '--cluster uses the current nodes, so it cannot be combined with --workers, --slots or --memory',
       );
     const { clusterPlan, clusterPlanLines } = await import('./plan-cluster.ts');
     const found = await clusterPlan(clientFor(io, flags), spec);

@@ -9,7 +9,7 @@ import { printData } from '../output/output.ts';
 import { onlyOption, type ParamFlags } from '../params.ts';
 import { addImport } from './pipeline-import.ts';
 import { addPlan } from './pipeline-plan.ts';
-import { compileFile } from './run.ts';
+import { compileFile, PIPELINE_ARGUMENT } from './run.ts';
 import { action, collect, type AddVerb } from '../verb.ts';
 
 interface GraphFlags extends ParamFlags {
@@ -18,12 +18,17 @@ interface GraphFlags extends ParamFlags {
 
 export const addPipeline: AddVerb = (program, context) => {
   const { io } = context;
-  const pipeline = program
-    .command('pipeline')
-    .description('check and draw pipeline files, without a node');
+  const pipeline = program.command('pipeline').document({
+    summary: 'Validate, plan, graph and import pipeline files',
+    details: ['These commands need no running node, except for `skein pipeline plan --cluster`.'],
+  });
   const { ok } = exitCodes;
   withParams(
-    pipeline.command('validate <file>').description('check a file; every problem with its line'),
+    pipeline.command('validate <file>').document({
+      summary: 'Check a pipeline and list its problems by line',
+      arguments: { file: PIPELINE_ARGUMENT },
+      examples: [['Validate a pipeline', 'skein pipeline validate pipeline.yaml']],
+    }),
   ).action(
     action(context, async (file: string, flags: ParamFlags): Promise<ExitCode> => {
       const [{ checkSize }, spec] = await Promise.all([
@@ -42,9 +47,19 @@ export const addPipeline: AddVerb = (program, context) => {
   withParams(
     pipeline
       .command('graph <file>')
-      .description('the modules and their needs as a graph')
+      .document({
+        summary: "Print a pipeline's dependency graph (DAG)",
+        arguments: { file: PIPELINE_ARGUMENT },
+        examples: [
+          ['Print the graph as text', 'skein pipeline graph pipeline.yaml'],
+          [
+            'Render the graph with Graphviz',
+            'skein pipeline graph pipeline.yaml --format dot | dot -Tsvg -o graph.svg',
+          ],
+        ],
+      })
       .addOption(
-        new Option('--format <format>', 'what to draw for')
+        new Option('--format <format>', 'Set the graph format')
           .choices(['mermaid', 'dot', 'json', 'text'])
           .default('text'),
       ),
@@ -63,7 +78,15 @@ export const addPipeline: AddVerb = (program, context) => {
   addImport(pipeline, context);
   pipeline
     .command('schema')
-    .description('the JSON Schema of pipeline files, for editors')
+    .document({
+      summary: 'Print the JSON Schema of pipeline files',
+      examples: [
+        [
+          'Save the schema for completion in an editor',
+          'skein pipeline schema > pipeline.schema.json',
+        ],
+      ],
+    })
     .action(
       action(context, async (): Promise<ExitCode> => {
         const { pipelineSchema } = await import('../../pipeline/print/schema.ts');
@@ -73,9 +96,16 @@ export const addPipeline: AddVerb = (program, context) => {
     );
 };
 
-function withParams(command: Command): Command {
+function withParams<T extends Command>(command: T): T {
   return command
-    .addOption(new Option('-p, --param <name=value>', 'a parameter; repeatable').argParser(collect))
-    .option('--params-file <file>', 'parameters from a YAML or JSON file')
+    .addOption(
+      new Option('-p, --param <name=value>', 'Set a pipeline parameter (repeatable)').argParser(
+        collect,
+      ),
+    )
+    .option(
+      '--params-file <file>',
+      'Read parameters from a YAML or JSON file, or `-` for standard input; `-p` overrides them',
+    )
     .addOption(onlyOption());
 }

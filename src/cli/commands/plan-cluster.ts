@@ -43,7 +43,7 @@ const columns: Column<PlannedModule>[] = [
     cell: ({ bytesToMove, unknownInputs }) =>
       bytesToMove === 0 && unknownInputs > 0
         ? 'unknown'
-        : `${sizeText(bytesToMove)}${unknownInputs > 0 ? ' and more' : ''}`,
+        : `${sizeText(bytesToMove)}${unknownInputs > 0 ? ' or more' : ''}`,
   },
   { head: 'MOVE', cell: ({ moveMs }) => secondsText(moveMs) },
   {
@@ -64,14 +64,14 @@ export function clusterPlanLines(
   all: boolean,
 ): string[] {
   const slots = nodes.reduce((sum, node) => sum + node.slots, 0);
-  const where = `On ${nodes.length === 1 ? '1 node' : `${nodes.length} nodes`} with ${slots} cpu slots, as if nothing else ran`;
+  const where = `On ${nodes.length === 1 ? '1 node' : `${nodes.length} nodes`} with ${slots} CPU slots and no other load`;
   const source =
     earlierRun === null
-      ? 'no earlier run of this name tells how long modules take and what they leave'
-      : `times that are not declared, and sizes of files, as in run ${earlierRun.slice(0, earlierRun.indexOf('-') === -1 ? undefined : earlierRun.indexOf('-'))}`;
+      ? 'there is no earlier run of this pipeline to take durations and file sizes from'
+      : `undeclared durations and file sizes are taken from run ${earlierRun.slice(0, earlierRun.indexOf('-') === -1 ? undefined : earlierRun.indexOf('-'))}`;
   const end =
     makespanMs === null
-      ? `never done: no node has what ${unplaced.slice(0, PLAN_ROWS_MAX).map(oneLine).join(', ')} needs`
+      ? `cannot finish, because no node meets the requirements of ${unplaced.slice(0, PLAN_ROWS_MAX).map(oneLine).join(', ')}`
       : `${secondsText(makespanMs)} expected`;
   const rows = modules.slice(0, all ? undefined : PLAN_ROWS_MAX);
   const more =
@@ -79,6 +79,8 @@ export function clusterPlanLines(
   const taken =
     assumed.length === 0
       ? []
-      : [`${assumed.map(oneLine).join(', ')}: taken to be on every node, none has looked yet`];
+      : [
+          `${assumed.map(oneLine).join(', ')}: assumed to be installed on every node, since no node has checked yet`,
+        ];
   return [`${where}: ${end}; ${source}`, ...taken, '', table(rows, columns, false), ...more];
 }

@@ -17,13 +17,20 @@ interface QueueFlags extends WriteFlags {
 }
 
 export const addQueue: AddVerb = (program, context) => {
-  const queue = program
-    .command('queue')
-    .description('the queue of the whole cluster: what waits, what is paused');
+  const queue = program.command('queue').document({
+    summary: 'Inspect, pause and resume the cluster-wide queue',
+    details: ['Without a subcommand, this runs `skein queue stats`.'],
+  });
   withNode(
     queue
       .command('stats', { isDefault: true })
-      .description('what waits, what is paused, who holds which limits')
+      .document({
+        summary: 'Show queued work, free slots and held limits',
+        details: [
+          'Running, ready and waiting modules are counted by priority. The output also lists the holders of each `mutex` and `limit`, and the runs that are waiting in a `concurrency` group. `-o name` prints `running` or `paused`.',
+        ],
+        examples: [['Show the queue', 'skein queue stats']],
+      })
       .addOption(outputOption()),
   )
     .allowExcessArguments()
@@ -35,12 +42,25 @@ export const addQueue: AddVerb = (program, context) => {
   addPause(
     queue
       .command('pause')
-      .description('execute nothing new in the whole cluster; what is under way goes on')
-      .option('--reason <text>', 'kept with the pause'),
+      .document({
+        summary: 'Pause scheduling in the whole cluster',
+        details: [
+          'No new modules are started. Modules that are already running continue, and their results count.',
+        ],
+        examples: [['Pause the cluster for maintenance', 'skein queue pause --reason maintenance']],
+      })
+      .option('--reason <text>', 'Record a reason for the pause'),
     context,
     'pause',
   );
-  addPause(queue.command('resume').description('go on'), context, 'resume');
+  addPause(
+    queue.command('resume').document({
+      summary: 'Resume scheduling',
+      examples: [['Resume after a pause', 'skein queue resume']],
+    }),
+    context,
+    'resume',
+  );
 };
 
 /**
@@ -79,12 +99,13 @@ async function pause(io: CliIo, verb: 'pause' | 'resume', flags: QueueFlags): Pr
     { body, requestKey: flags.requestKey },
   );
   printOne(io, flags.output, queue, queue.paused === null ? 'running' : 'paused', () => {
-    if (verb === 'resume') return queue.changed ? 'the queue goes on' : 'the queue was not paused';
+    if (verb === 'resume')
+      return queue.changed ? 'the queue was resumed' : 'the queue was not paused';
     const before =
       queue.changed || queue.paused === null
         ? ''
         : ` already, ${pausedText(queue.paused, io.now())}`;
-    return `the queue is paused${before}: nothing new is executed, what is under way goes on`;
+    return `the queue is paused${before}: running modules continue, but no new ones start`;
   });
   return exitCodes.ok;
 }
@@ -98,7 +119,7 @@ async function stats(io: CliIo, flags: QueueFlags): Promise<ExitCode> {
     queue.limitsCount > queue.limits.length &&
     (flags.output === 'table' || flags.output === 'wide')
   )
-    line(io.stderr, `${queue.limitsCount} keys are held in all.`);
+    line(io.stderr, `${queue.limitsCount} limits are held in total.`);
   return exitCodes.ok;
 }
 
@@ -142,11 +163,11 @@ function describe(queue: QueueJson, now: number, paint: Paint): string {
     ],
     [
       'Runs',
-      `${queue.runs} live${queue.pausedRunsCount === 0 ? '' : `, ${queue.pausedRunsCount} of them paused: ${queue.pausedRuns.map(({ shortId }) => shortId).join(', ')}`}`,
+      `${queue.runs} active${queue.pausedRunsCount === 0 ? '' : `, ${queue.pausedRunsCount} of them paused: ${queue.pausedRuns.map(({ shortId }) => shortId).join(', ')}`}`,
     ],
     [
       'Modules',
-      `${modules.claimed} running, ${modules.ready} ready, ${modules.waiting} waiting for others`,
+      `${modules.claimed} running, ${modules.ready} ready, ${modules.waiting} waiting for dependencies`,
     ],
     ['Slots', `${slots.free} of ${slots.total} free`],
   ];

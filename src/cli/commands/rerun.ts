@@ -1,11 +1,12 @@
 /** `skein runs rerun RUN`: submits a finished run again. */
-import { Option, type Command } from 'commander';
+import { Option } from 'commander';
 import type { Json } from '../../core/cell/spec/types.ts';
 import type { AcceptedJson } from '../../io/http/views/runs.ts';
 import type { RunPipelineJson } from '../../io/http/views/specs.ts';
 import type { Client } from '../client/client.ts';
 import type { EndpointFlags } from '../client/endpoints.ts';
 import type { ExitCode } from '../exit-codes.ts';
+import type { DocumentedCommand } from '../help/documented-command.ts';
 import { checkLogs, followRun } from '../client/follow.ts';
 import type { CliIo } from '../io.ts';
 import { outputOption, type Format } from '../output/output.ts';
@@ -25,40 +26,58 @@ interface RerunFlags extends EndpointFlags, ParamFlags {
   readonly requestKey?: string;
 }
 
-export function addRerun(runs: Command, context: VerbContext): void {
+export function addRerun(runs: DocumentedCommand, context: VerbContext): void {
   const command = runs
     .command('rerun <run>')
-    .description('run a finished run once more, as a new run, and follow it')
-    .option('--failed', 'take over what succeeded: only the rest is executed')
+    .document({
+      summary: 'Submit a finished run again and follow it',
+      details: [
+        'The rerun is a new run with its own ID. By default all modules run again. `--failed` and `--module` reuse the results of the modules that succeeded.',
+        'With `-p` or `--params-file`, all modules run with the new values. This requires a run that was submitted from a pipeline file.',
+        'The exit code is 6 if the run has not finished, or if `--failed` is given and no module failed.',
+      ],
+      examples: [
+        ['Retry only the modules that did not succeed', 'skein runs rerun 7f01 --failed'],
+        [
+          'Run one `foreach` item and its dependents again',
+          'skein runs rerun 7f01 --module "encode[3]"',
+        ],
+        ['Run again with a different parameter', 'skein runs rerun 7f01 -p crf=18'],
+      ],
+    })
+    .option('--failed', 'Run only the modules that did not succeed')
     .addOption(
       new Option(
         '--module <name>',
-        'the same, but execute this module and all that need it, too; repeatable',
+        'Run this module and its dependents again, as well as the modules that did not succeed (repeatable)',
       ).argParser(collect),
     )
     .addOption(
       new Option(
         '-p, --param <name=value>',
-        'another value for a parameter; repeatable, the others stay as they were',
+        'Override a parameter; the others keep their values (repeatable)',
       ).argParser(collect),
     )
-    .option('--params-file <file>', 'other parameters from a YAML or JSON file')
-    .option('-d, --detach', 'submit, print the run id, do not follow')
-    .option('--logs', 'show what its modules print, too')
+    .option('--params-file <file>', 'Read parameter overrides from a YAML or JSON file')
+    .option('-d, --detach', 'Print the run ID and exit without following the run')
+    .option('--logs', 'Stream the output of the modules')
     .addOption(outputOption())
     .addOption(
       new Option(
         '--timeout <duration>',
-        'stop following after this long (exit 124); the run goes on',
+        'Exit with code 124 after this long; the run continues',
       ).argParser(duration),
     )
     .addOption(
       new Option(
         '--place-timeout <duration>',
-        'exit 5 when no node takes a module for this long; the run goes on',
+        'Exit with code 5 if no module can be scheduled for this long; the run stays queued',
       ).argParser(duration),
     )
-    .option('--request-key <key>', 'asking again with the same key gives the same run');
+    .option(
+      '--request-key <key>',
+      'Deduplicate submissions: the same key returns the same run, except across a partition',
+    );
   withNode(command).action(
     action(context, (run: string, flags: RerunFlags) => rerun(context.io, run, flags)),
   );

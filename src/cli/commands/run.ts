@@ -47,40 +47,70 @@ interface RunFlags extends ParamFlags, EndpointFlags, PolicyOverrides {
   readonly requestKey?: string;
 }
 
+export const PIPELINE_ARGUMENT =
+  'A pipeline file, a directory that contains one, or `-` for standard input';
+
 export const addRun: AddVerb = (program, context) => {
   const command = program
     .command('run <file>')
-    .description('submit a pipeline (a file, a folder, or - for standard input) and follow it')
-    .addOption(new Option('-p, --param <name=value>', 'a parameter; repeatable').argParser(collect))
-    .option('--params-file <file>', 'parameters from a YAML or JSON file')
+    .document({
+      summary: 'Submit a pipeline and follow the run',
+      details: [
+        'On a terminal, the running modules are shown in a live view. Otherwise, one line is printed for each change, and a progress line every 30 seconds. If modules are ready but none is running, the reason is shown.',
+        'Ctrl-C detaches and leaves the run in progress. A second Ctrl-C within 2 seconds cancels the run. The exit code is 0 if the run succeeds, and 1 if it fails or is cancelled.',
+        '`--out` downloads the outputs that no other module takes as an input, even if part of the run failed. Paths are relative to the literal prefix of the output pattern, so `out/*.jpg` yields `beach.jpg`. If names collide, they are prefixed with the module name and item number. Permissions, timestamps, symlinks and empty directories are preserved. An existing file with different content is renamed to `NAME.~1~`.',
+      ],
+      arguments: { file: PIPELINE_ARGUMENT },
+      examples: [
+        ['Run a pipeline and stream its output', 'skein run pipeline.yaml --logs'],
+        [
+          'Set a parameter and download the results',
+          'skein run transcode.yaml -p crf=23 --out results',
+        ],
+        ['Run one module and its dependencies', 'skein run pipeline.yaml --only test'],
+        ['Submit without waiting, and print the run ID', 'skein run pipeline.yaml --detach'],
+      ],
+    })
+    .addOption(
+      new Option('-p, --param <name=value>', 'Set a pipeline parameter (repeatable)').argParser(
+        collect,
+      ),
+    )
+    .option(
+      '--params-file <file>',
+      'Read parameters from a YAML or JSON file, or `-` for standard input; `-p` overrides them',
+    )
     .addOption(onlyOption())
-    .option('-d, --detach', 'submit, print the run id, do not follow')
-    .option('--logs', 'show what its modules print, too')
-    .option('--out <dir>', 'when it has ended, put the files there that no other module takes')
+    .option('-d, --detach', 'Print the run ID and exit without following the run')
+    .option('--logs', 'Stream the output of the modules')
+    .option('--out <dir>', 'Download the final artifacts to this directory')
     .addOption(outputOption())
     .addOption(
       new Option(
         '--timeout <duration>',
-        'stop following after this long (exit 124); the run goes on',
+        'Exit with code 124 after this long; the run continues',
       ).argParser(duration),
     )
     .addOption(
       new Option(
         '--place-timeout <duration>',
-        'exit 5 when no node takes a module for this long; the run goes on',
+        'Exit with code 5 if no module can be scheduled for this long; the run stays queued',
       ).argParser(duration),
     )
     .option(
       '--priority <n>',
-      `${PRIORITY_MIN} to ${PRIORITY_MAX}, ${PRIORITY_MAX} first, whatever the file says`,
+      `Override the pipeline's priority, from ${PRIORITY_MIN} (lowest) to ${PRIORITY_MAX} (highest)`,
       wholeNumber(PRIORITY_MIN, PRIORITY_MAX),
     )
     .option(
       '--max-parallel <n>',
-      'modules at a time, whatever the file says; 0 = as many as there is room for',
+      'Override how many modules may run at once; 0 means no limit',
       wholeNumber(0, PARALLEL_MAX),
     )
-    .option('--request-key <key>', 'submitting again with the same key gives the same run');
+    .option(
+      '--request-key <key>',
+      'Deduplicate submissions: the same key returns the same run, except across a partition',
+    );
   withNode(command).action(
     action(context, (file: string, flags: RunFlags) => run(context.io, file, flags)),
   );
@@ -98,8 +128,8 @@ async function run(io: CliIo, file: string, flags: RunFlags): Promise<ExitCode> 
   if (folder !== undefined && flags.detach === true)
     throw new SkeinError(
       'OPTION_INVALID',
-      '--out and --detach exclude each other: who does not follow the run cannot bring its files',
-      { hint: 'Fetch them later: skein runs download RUN --out DIR' },
+      '--out cannot be used with --detach, which exits before the artifacts exist',
+      { hint: 'Download them later with `skein runs download RUN --out DIR`.' },
     );
   if (folder !== undefined) await checkOut(folder);
   const client = clientFor(io, flags);
@@ -118,7 +148,7 @@ async function run(io: CliIo, file: string, flags: RunFlags): Promise<ExitCode> 
   if (ending !== exitCodes.ok && ending !== exitCodes.runFailed) {
     line(
       io.stderr,
-      `Its files are not in ${flags.out}: skein runs download ${accepted.runId.split('-')[0]} brings them`,
+      `No artifacts were downloaded to ${flags.out}. Download them later: skein runs download ${accepted.runId.split('-')[0]}`,
     );
     return ending;
   }
@@ -137,7 +167,7 @@ async function submit(
   if (file === '-' && flags.paramsFile === '-')
     throw new SkeinError(
       'OPTION_INVALID',
-      'standard input is the pipeline or its parameters, not both: give one of them as a file',
+      'The pipeline and its parameters cannot both come from standard input; pass one of them as a file',
     );
   // Standard input can be read only once, so read it outside the retry loop.
   const source =
@@ -260,7 +290,7 @@ export function tellDetached(
   if (format === 'table' || format === 'wide')
     line(
       io.stderr,
-      `Submitted${accepted.duplicate ? ' before' : ''}${waits === '' ? '' : `; it ${oneLine(waits)}`}. Watch it: skein runs watch ${accepted.runId.split('-')[0]}`,
+      `${accepted.duplicate ? 'Already submitted' : 'Submitted'}${waits === '' ? '' : `; it ${oneLine(waits)}`}. Watch it: skein runs watch ${accepted.runId.split('-')[0]}`,
     );
   return exitCodes.ok;
 }

@@ -66,13 +66,36 @@ interface ShowFlags extends WriteFlags {
 }
 
 export const addRuns: AddVerb = (program, context) => {
-  const runs = program.command('runs').description('look at runs');
-  addList(runs.command('list').alias('ls').description('runs, newest first'), context);
+  const runs = program.command('runs').document({
+    summary: 'List, inspect and control runs',
+  });
+  addList(
+    runs
+      .command('list')
+      .alias('ls')
+      .document({
+        summary: 'List runs, newest first',
+        examples: [
+          ['List the most recent runs', 'skein runs list'],
+          ['List the failed runs of the last week', 'skein runs list --phase failed --since 7d'],
+        ],
+      }),
+    context,
+  );
   withNode(
-    runs.command('view <run>').description('one run with its modules').addOption(outputOption()),
+    runs
+      .command('view <run>')
+      .document({
+        summary: 'Show a run and its modules',
+        examples: [
+          ['Show the most recent run', 'skein runs view latest'],
+          ['Print the pipeline file of a run', 'skein runs view 7f01 --pipeline'],
+        ],
+      })
+      .addOption(outputOption()),
   )
-    .option('--strong', 'as of now, from the leader')
-    .option('--pipeline', 'the pipeline file that it was made of, as it was written')
+    .option('--strong', 'Read from the leader, so that the data is up to date')
+    .option('--pipeline', 'Print the pipeline file that the run was submitted from')
     .action(
       action(context, (run: string, flags: ShowFlags) =>
         flags.pipeline === true
@@ -80,77 +103,140 @@ export const addRuns: AddVerb = (program, context) => {
           : view(context.io, run, flags),
       ),
     );
-  addCancel(runs.command('cancel <run>').description('cancel a run'), context);
+  addCancel(
+    runs.command('cancel <run>').document({
+      summary: 'Cancel a run',
+      details: [
+        'Running modules are stopped. Clean-up modules, whose condition is `always()` or `cancelled()`, still run. Cancel the run a second time to stop them too.',
+      ],
+      examples: [
+        ['Cancel a run and record why', 'skein runs cancel 7f01 --reason "wrong branch"'],
+        [
+          'Cancel all running runs',
+          'skein runs list --phase running -o name | xargs -n1 skein runs cancel',
+        ],
+      ],
+    }),
+    context,
+  );
   addPause(
     runs
       .command('pause <run>')
-      .description('execute nothing new of a run; what is under way goes on')
-      .option('--reason <text>', 'kept with the pause'),
+      .document({
+        summary: 'Pause a run',
+        details: [
+          'No new modules of the run are started. Modules that are already running continue, and their results count.',
+        ],
+        examples: [['Pause a run and record why', 'skein runs pause 7f01 --reason "disk full"']],
+      })
+      .option('--reason <text>', 'Record a reason for the pause'),
     context,
     'pause',
   );
-  addPause(runs.command('resume <run>').description('go on with a paused run'), context, 'resume');
+  addPause(
+    runs.command('resume <run>').document({
+      summary: 'Resume a paused run',
+      examples: [['Resume a run', 'skein runs resume 7f01']],
+    }),
+    context,
+    'resume',
+  );
   addRerun(runs, context);
   withNode(
     runs
       .command('rm <run...>')
-      .description('forget finished runs, with what is known of their modules')
+      .document({
+        summary: 'Delete finished runs and their module results',
+        examples: [['Delete two runs', 'skein runs rm 7f01 8a2c']],
+      })
       .addOption(outputOption()),
   ).action(
     action(context, (names: string[], flags: ShowFlags) => remove(context.io, names, flags)),
   );
   withNode(
-    runs.command('watch <run>').description('follow a run to its end').addOption(outputOption()),
+    runs
+      .command('watch <run>')
+      .document({
+        summary: 'Follow a run until it finishes',
+        details: ['The display, Ctrl-C and the exit code work as in `skein run`.'],
+        examples: [
+          ['Follow the most recent run and stream its output', 'skein runs watch latest --logs'],
+        ],
+      })
+      .addOption(outputOption()),
   )
-    .option('--logs', 'show what its modules print, too')
+    .option('--logs', 'Stream the output of the modules')
     .addOption(
-      new Option('--timeout <duration>', 'stop following after this long (exit 124)').argParser(
-        duration,
-      ),
+      new Option(
+        '--timeout <duration>',
+        'Exit with code 124 after this long; the run continues',
+      ).argParser(duration),
     )
     .addOption(
       new Option(
         '--place-timeout <duration>',
-        'exit 5 when no node takes a module for this long',
+        'Exit with code 5 if no module can be scheduled for this long; the run stays queued',
       ).argParser(duration),
     )
     .action(action(context, (run: string, flags: ShowFlags) => watch(context.io, run, flags)));
   withNode(
     runs
       .command('wait <run>')
-      .description('wait until a run has ended; the exit code tells how')
+      .document({
+        summary: 'Wait for a run to finish',
+        details: ['The exit code is 0 if the run succeeded, and 1 if it failed or was cancelled.'],
+        examples: [
+          ['Wait for up to an hour', 'skein runs wait 7f01 --timeout 1h'],
+          ['Check whether a run has finished', 'skein runs wait 7f01 --no-wait'],
+        ],
+      })
       .addOption(outputOption('name')),
   )
     .addOption(
-      new Option('--timeout <duration>', 'wait this long at most (exit 124)').argParser(duration),
+      new Option(
+        '--timeout <duration>',
+        'Exit with code 124 after this long; the run continues',
+      ).argParser(duration),
     )
-    .option('--no-wait', 'only look: exit 8 if it has not ended')
+    .option('--no-wait', 'Return immediately, with exit code 8 if the run has not finished')
     .action(action(context, (run: string, flags: ShowFlags) => wait(context.io, run, flags)));
   addDownload(runs, context);
 };
 
 export const addShortCuts: AddVerb = (program, context) => {
-  addList(program.command('ps').description('short for runs list'), context);
-  addCancel(program.command('cancel <run>').description('short for runs cancel'), context);
+  addList(
+    program.command('ps').document({
+      summary: 'List runs (shortcut for `runs list`)',
+      examples: [['List the runs in progress', 'skein ps --phase running']],
+    }),
+    context,
+  );
+  addCancel(
+    program.command('cancel <run>').document({
+      summary: 'Cancel a run (shortcut for `runs cancel`)',
+      examples: [['Cancel the most recent run', 'skein cancel latest']],
+    }),
+    context,
+  );
 };
 
 function addList(command: Command, context: VerbContext): void {
   withNode(command.addOption(outputOption()))
     .addOption(
-      new Option('--limit <n>', 'at most this many')
+      new Option('--limit <n>', 'List at most this many runs')
         .argParser(wholeNumber(1, PAGE_LIMIT_MAX))
         .default(RUNS_LISTED),
     )
-    .option('--name <name>', 'only those of this pipeline; * stands for any characters')
+    .option('--name <name>', 'Filter by pipeline name; `*` matches any characters')
     .addOption(
       new Option(
         '--since <time>',
-        'only those submitted since then: 7d, 2h, or a date such as 2026-03-01',
+        'Filter by submission time: a duration such as 7d or 2h, or a date such as 2026-03-01',
       ).argParser(moment),
     )
-    .addOption(new Option('--phase <phase>', 'only those').choices(phases))
+    .addOption(new Option('--phase <phase>', 'Filter by phase').choices(phases))
     .addOption(
-      new Option('--status <status>', 'only those').choices([
+      new Option('--status <status>', 'Filter by status').choices([
         'pending',
         'running',
         'completed',
@@ -162,7 +248,7 @@ function addList(command: Command, context: VerbContext): void {
 
 function addCancel(command: Command, context: VerbContext): void {
   withWrite(command.addOption(outputOption()))
-    .option('--reason <text>', 'kept with the run')
+    .option('--reason <text>', 'Record a reason for the cancellation')
     .action(action(context, (run: string, flags: ShowFlags) => cancel(context.io, run, flags)));
 }
 
@@ -219,7 +305,7 @@ async function list(io: CliIo, flags: ListFlags): Promise<ExitCode> {
     empty: 'No runs.',
   });
   if (whole.nextCursor !== null && (flags.output === 'table' || flags.output === 'wide'))
-    line(io.stderr, `${whole.count} runs in all; --limit shows more.`);
+    line(io.stderr, `${whole.count} runs in total; use --limit to show more.`);
   return exitCodes.ok;
 }
 
@@ -229,9 +315,13 @@ async function viewPipeline(io: CliIo, run: string, flags: ShowFlags): Promise<E
   );
   const { text, name } = found;
   if (text === null)
-    throw new SkeinError('RUN_SPEC_GONE', `Run ${run} (${name}) was not made of a pipeline file`, {
-      hint: `See what it was made of: skein runs view ${run} -o json`,
-    });
+    throw new SkeinError(
+      'RUN_SPEC_GONE',
+      `Run ${run} (${name}) was not submitted from a pipeline file`,
+      {
+        hint: `Inspect the run with \`skein runs view ${run} -o json\`.`,
+      },
+    );
   if (flags.output === 'json' || flags.output === 'yaml' || flags.output === 'jsonl')
     printData(io, flags.output, found);
   else io.stdout.writeData(text.endsWith('\n') ? text : `${text}\n`);
@@ -322,12 +412,12 @@ async function pause(
   );
   printOne(io, flags.output, found, found.runId, () => {
     const which = `run ${found.shortId} ${oneLine(found.name)}`;
-    if (verb === 'resume') return `${which} ${found.changed ? 'goes on' : 'was not paused'}`;
+    if (verb === 'resume') return `${which} ${found.changed ? 'was resumed' : 'was not paused'}`;
     const before =
       found.changed || found.paused === null
         ? ''
         : ` already, ${pausedText(found.paused, io.now())}`;
-    return `${which} is paused${before}: nothing new of it is executed, what is under way goes on`;
+    return `${which} is paused${before}: running modules continue, but no new ones start`;
   });
   return exitCodes.ok;
 }
@@ -348,7 +438,7 @@ async function remove(io: CliIo, names: readonly string[], flags: ShowFlags): Pr
     const answer = await client
       .delete<Partial<RunSummaryJson>>(path, { headers })
       .catch((error: unknown) => {
-        throw withAdvice(error, 'Repeating the command with the id of the run is safe.');
+        throw withAdvice(error, 'Repeating the command with the run ID is safe.');
       });
     // The response to a retried request contains only the run ID.
     const summary = { ...before, ...answer };
@@ -357,7 +447,7 @@ async function remove(io: CliIo, names: readonly string[], flags: ShowFlags): Pr
       flags.output,
       summary,
       summary.runId,
-      () => `run ${summary.shortId} ${oneLine(summary.name)} is removed`,
+      () => `run ${summary.shortId} ${oneLine(summary.name)} was removed`,
     );
   }
   return exitCodes.ok;
@@ -373,7 +463,7 @@ async function cancel(io: CliIo, run: string, flags: ShowFlags): Promise<ExitCod
   );
   printOne(io, flags.output, summary, summary.runId, () =>
     summary.finishedAt === null
-      ? `run ${summary.shortId} ${oneLine(summary.name)} is cancelled, and cleans up: cancel it once more${flags.requestKey === undefined ? '' : ' with a new request key'} to end that, too`
+      ? `run ${summary.shortId} ${oneLine(summary.name)} is cancelled and is cleaning up; cancel it again${flags.requestKey === undefined ? '' : ' with a new request key'} to stop the clean-up`
       : `run ${summary.shortId} ${oneLine(summary.name)} is ${summary.phase}`,
   );
   return exitCodes.ok;

@@ -25,7 +25,19 @@ export const addStatus: AddVerb = (program, context) => {
   withNode(
     program
       .command('status')
-      .description('leader, voters, how many losses can be taken now')
+      .document({
+        summary: 'Show cluster health and how many nodes can fail',
+        details: [
+          'The output includes the leader, the voters, files with only one copy, and any partition, merge, pause or node condition. The exit code is 3 if the cluster has no quorum.',
+        ],
+        examples: [
+          ['Show the status through a local node', 'skein status'],
+          [
+            'Get the status from a remote node as JSON',
+            'skein status --api http://anser:8080 -o json',
+          ],
+        ],
+      })
       .addOption(outputOption()),
   ).action(action(context, (flags: StatusFlags) => status(context.io, flags)));
 };
@@ -56,19 +68,20 @@ function describeStatus(status: StatusJson, now: number, paint: Paint): string {
     ],
     ['Voters', seats(status.voters, paint)],
     ['Standbys', seats(status.standbys, paint)],
-    ['Losses', losses(status, paint)],
+    ['Tolerance', losses(status, paint)],
     ['Nodes', `${status.nodes} with ${status.slots.used}/${status.slots.total} slots in use`],
-    ['Runs', `${status.runs.live} live, ${status.runs.finished} finished`],
+    ['Runs', `${status.runs.live} active, ${status.runs.finished} finished`],
     ['Log', `${status.appliedIndex} of ${status.commitIndex} committed entries applied`],
   ];
   if (status.replication !== undefined) rows.push(['Files', files(status.replication, paint)]);
-  if (status.apart !== undefined) rows.push(['Apart', paint('yellow', apartText(status.apart))]);
+  if (status.apart !== undefined)
+    rows.push(['Partition', paint('yellow', apartText(status.apart))]);
   for (const merge of status.merges ?? []) rows.push(['Merge', mergeText(merge, paint)]);
   if (status.queuePaused !== null)
     rows.push(['Queue', paint('yellow', `paused ${pausedText(status.queuePaused, now)}`)]);
   for (const { name, nodeId, ...trouble } of status.troubles ?? [])
     rows.push([
-      'Trouble',
+      'Condition',
       paint('yellow', `${nodeLabel(oneLine(name), nodeId)}: ${troubleText(trouble)}`),
     ]);
   if (status.httpUrl !== '') rows.push(['API', status.httpUrl]);
@@ -89,8 +102,8 @@ function files(replication: NonNullable<StatusJson['replication']>, paint: Paint
 function apartText({ nodes, yields }: NonNullable<StatusJson['apart']>): string {
   const names = nodes.map(({ name }) => oneLine(name)).join(', ');
   return yields
-    ? `runs are left to ${names}, out of reach; gone for good? skein cluster recover`
-    : `${names}, out of reach, may still execute what only one may; off? skein node vouch ${oneLine(nodes[0]?.name ?? '')}`;
+    ? `cannot reach ${names}, and earlier runs are left to that side; if it is permanently lost, run: skein cluster recover`
+    : `cannot reach ${names}, which may still be running exclusive modules; if a node is off, confirm it: skein node vouch ${oneLine(nodes[0]?.name ?? '')}`;
 }
 
 function mergeText(merge: NonNullable<StatusJson['merges']>[number], paint: Paint): string {

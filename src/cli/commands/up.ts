@@ -1,5 +1,5 @@
 /** `skein up`, the default command: starts a node and waits until it stops. */
-import { Option, type Command } from 'commander';
+import { Option } from 'commander';
 import type { RunningNode, StartNode, StopMode } from '../../io/running-node.ts';
 import { eventCounts, tee } from '../../io/metrics/observers.ts';
 import { logObserver } from '../../io/metrics/log-observer.ts';
@@ -15,6 +15,7 @@ import { VERSION } from '../../version.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { painter } from '../output/format.ts';
 import { hasColour, line, type CliIo, type StopSignal } from '../io.ts';
+import type { DocumentedCommand, HelpSection } from '../help/documented-command.ts';
 import { startBlock, startData } from '../output/banner.ts';
 import { tellSafety } from '../output/safety-notice.ts';
 import { action, collect, type VerbContext } from '../verb.ts';
@@ -23,8 +24,30 @@ export interface UpContext extends VerbContext {
   readonly startNode: () => Promise<StartNode>;
 }
 
-export function addUp(program: Command, context: UpContext): void {
-  const command = program.command('up').description('start a node (the same as no command at all)');
+export function addUp(program: DocumentedCommand, context: UpContext): void {
+  const command = program.command('up').document({
+    summary: 'Start a node (the default command)',
+    details: [
+      'The node joins the nodes that share its cluster key and name, or starts a new cluster. On a terminal, it prints the address of the web UI and the command that adds another node. Otherwise it logs one JSON object per line, which never contains a key or token.',
+      'Ctrl-C or SIGTERM drains the node: its modules finish or are requeued, and it leaves the cluster. A second signal stops it immediately.',
+      'Each option can also be set in the environment, for example `SKEIN_DATA_DIR` for `--data-dir`. The variable for `--fence` is `SKEIN_FENCE_COMMAND`.',
+    ],
+    sections: [
+      {
+        heading: 'Environment variables for secrets',
+        rows: definitions
+          .filter(({ flag }) => flag === '')
+          .map(({ env, meaning }) => [env, meaning]),
+      },
+    ],
+    examples: [
+      ['Start a node with 4 slots and a label', 'skein up --name anser --slots 4 --label gpu'],
+      [
+        'Join a cluster through one of its nodes',
+        'skein up --key-file cluster.key --bootstrap 192.168.1.5:9000',
+      ],
+    ],
+  });
   for (const definition of definitions)
     if (definition.flag !== '') command.addOption(optionOf(definition));
   command.action(
@@ -32,25 +55,30 @@ export function addUp(program: Command, context: UpContext): void {
   );
 }
 
-/** Flags of `up`, shown below the commands, since a node is what most people start first. */
-export function nodeOptionsHelp(): string {
-  const rows = definitions.map(
-    ({ flag, env, value, meaning, fallback }) =>
-      [
-        flag === '' ? `${env}=${value}` : `--${flag}${value === undefined ? '' : ` ${value}`}`,
-        `${meaning} Default: ${fallback}.`,
-      ] as const,
+/** Lists the flags of `up` for the top-level help, because they also work without a command. */
+export function nodeOptionsSection(): HelpSection {
+  const groups = Map.groupBy(
+    definitions.filter(({ flag }) => flag !== ''),
+    ({ group }) => group,
   );
-  const width = Math.max(...rows.map(([head]) => head.length));
-  return [
-    'Options of a node (each also as SKEIN_UPPER_SNAKE in the environment):',
-    ...rows.map(([head, text]) => `  ${head.padEnd(width)}  ${text}`),
-  ].join('\n');
+  return {
+    heading: 'Options for starting a node (see `skein up --help`)',
+    rows: Array.from(groups, ([group, members]) => [
+      group,
+      members.map(({ flag }) => `--${flag}`).join(', '),
+    ]),
+  };
 }
 
-function optionOf({ flag, value, repeatable, meaning }: OptionDefinition): Option {
-  // Commander gives `--no-x` a default of true for `x`, which `flagValues` treats as "not given".
-  const option = new Option(`--${flag}${value === undefined ? '' : ` <${value}>`}`, meaning);
+function optionOf({ flag, value, repeatable, group, meaning, fallback }: OptionDefinition): Option {
+  const notes = [
+    ...(repeatable === true ? ['repeatable'] : []),
+    ...(value === undefined || fallback === 'none' ? [] : [`default: ${fallback}`]),
+  ];
+  const option = new Option(
+    `--${flag}${value === undefined ? '' : ` <${value.toLowerCase()}>`}`,
+    `${meaning.replace(/\.$/, '')}${notes.length === 0 ? '' : ` (${notes.join('; ')})`}`,
+  ).helpGroup(`${group} options`);
   return repeatable === true ? option.argParser(collect) : option;
 }
 
@@ -94,14 +122,15 @@ async function up({ io, startNode }: UpContext, flags: FlagValues): Promise<Exit
     const node = await start(options, { observer });
     name = node.name;
     stopper.started(node);
-    if (isPretty) line(io.stdout, startBlock(node, VERSION, painter(hasColour(io, io.stdout))));
-    else
-      observer.notify({
-        level: 'info',
-        event: 'node-started',
-        message: `${node.name} has started`,
-        data: startData(node, VERSION),
-      });
+    if (isPretty)
+      line(io.stdout, startBlock(node, options, VERSION, painter(hasColour(io, io.stdout))));
+    observer.notify({
+      // The banner replaces this event, which has the peer ID and all addresses.
+      level: isPretty ? 'debug' : 'info',
+      event: 'node-started',
+      message: `${node.name} has started`,
+      data: startData(node, VERSION),
+    });
     offs.push(tellSafety(node.api, observer));
     const { code, error } = await node.exited;
     if (error !== undefined) throw error;
@@ -163,8 +192,8 @@ class Stopper {
     const mode: StopMode = this.#signals > 1 ? 'now' : 'drain';
     const message =
       mode === 'drain'
-        ? `${name === 'SIGHUP' ? 'The terminal was closed (SIGHUP)' : name}: finishing or handing back what runs here, then leaving; once more to leave at once`
-        : `${name} again: leaving at once`;
+        ? `${name === 'SIGHUP' ? 'The terminal was closed (SIGHUP)' : name}: draining; running modules will finish or be requeued, then the node stops. Press Ctrl-C or send SIGTERM to stop immediately`
+        : `${name} again: stopping immediately`;
     this.#observer.notify({
       level: 'info',
       event: mode === 'drain' ? 'node-draining' : 'node-leaving',
@@ -179,7 +208,7 @@ class Stopper {
       this.#observer.notify({
         level: 'error',
         event: 'stop-failed',
-        message: 'The node could not stop in order',
+        message: 'The node could not shut down cleanly',
         data: { err },
       }),
     );

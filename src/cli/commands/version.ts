@@ -7,7 +7,10 @@ import { action, type AddVerb } from '../verb.ts';
 export const addVersion: AddVerb = (program, context) => {
   program
     .command('version')
-    .description('version of Skein and of Node.js')
+    .document({
+      summary: 'Print the versions of Skein and Node.js',
+      examples: [['Print the versions', 'skein version']],
+    })
     .action(
       action(context, (): ExitCode => {
         line(

@@ -89,7 +89,7 @@ class PauseWords {
       () =>
         line(
           this.#io.stderr,
-          `${this.#what} is paused ${pausedText(pause, this.#io.now())}: waiting on`,
+          `${this.#what} is paused ${pausedText(pause, this.#io.now())}; still waiting`,
         ),
       HISTORY_MS,
     );

@@ -19,7 +19,7 @@ export async function putAside(
   while (await isThere(`${to}.~${number}~`)) number++;
   const kept = `${to}.~${number}~`;
   await rename(to, kept);
-  line(io.stderr, `${to} was there: it is ${path.basename(kept)} now`);
+  line(io.stderr, `${to} already existed and was renamed to ${path.basename(kept)}`);
   return false;
 }
 

@@ -51,12 +51,22 @@ export interface WantedTree {
 
 export const addDownload: AddVerb = (runs, context) => {
   withNode(
-    runs
-      .command('download <run>')
-      .description('the files that its modules left, as MODULE/OUTPUT/…, and run.json'),
+    runs.command('download <run>').document({
+      summary: "Download a run's artifacts",
+      details: [
+        "The artifacts of all modules are saved as `MODULE/OUTPUT/…`, and the run's metadata as `run.json`. Permissions, timestamps, symlinks and empty directories are preserved. An existing file with different content is renamed to `NAME.~1~`.",
+      ],
+      examples: [
+        [
+          'Download all artifacts of the most recent run',
+          'skein runs download latest --out artifacts',
+        ],
+        ['Download the artifacts of one module', 'skein runs download 7f01 --module build'],
+      ],
+    }),
   )
-    .option('--out <dir>', 'where to put them; the short id of the run if left out')
-    .option('--module <name>', 'only those of one module')
+    .option('--out <dir>', 'Download to this directory (default: the short ID of the run)')
+    .option('--module <name>', 'Download only the artifacts of this module')
     .action(
       action(context, (run: string, flags: DownloadFlags) =>
         savingFiles(
@@ -101,12 +111,12 @@ async function download(
   if (wanted.length === 0)
     line(
       io.stdout,
-      `No files: ${flags.module === undefined ? 'no module of this run has left any' : `${flags.module} has left none`}${found.finishedAt === null ? ' so far' : ''}; run.json is in ${folder}`,
+      `No artifacts: ${flags.module ?? 'the run'} has produced none${found.finishedAt === null ? ' so far' : ''}; run.json is in ${folder}`,
     );
   else
     line(
       io.stdout,
-      `${wanted.length} ${wanted.length === 1 ? 'file' : 'files'}, ${size(wanted.reduce((sum, file) => sum + file.size, 0))}, and run.json in ${folder}`,
+      `Downloaded ${wanted.length} ${wanted.length === 1 ? 'file' : 'files'} (${size(wanted.reduce((sum, file) => sum + file.size, 0))}) and run.json to ${folder}`,
     );
   return exitCodes.ok;
 }
@@ -273,7 +283,7 @@ async function savePack({ client, saver, folder }: Place, files: readonly Wanted
   if (at !== files.length)
     throw new SkeinError(
       'API_UNREACHABLE',
-      `the answer with ${files.length} files broke off, or is of other files`,
+      `The download of ${files.length} files was incomplete or contained the wrong files`,
     );
 }
 

@@ -48,7 +48,7 @@ export async function bringResults(
   );
   let code: ExitCode = exitCodes.ok;
   const lacking = (module: ModuleJson, error: unknown): void => {
-    line(io.stderr, `the files of ${oneLine(module.name)} could not be had:`);
+    line(io.stderr, `Could not download the artifacts of ${oneLine(module.name)}:`);
     printError(io, error);
     code = exitCodeOf(error);
   };
@@ -96,8 +96,8 @@ export async function bringResults(
     line(
       io.stderr,
       files === 0
-        ? `No results: nothing was left that no other module takes`
-        : `${files === 1 ? '1 file' : `${files} files`}, ${size(bytes)}, in ${folder}`,
+        ? 'Nothing to download: the run produced no final artifacts'
+        : `Downloaded ${files === 1 ? '1 file' : `${files} files`} (${size(bytes)}) to ${folder}`,
     );
     return code;
   });

@@ -171,15 +171,21 @@ export async function checkPlace(file: string): Promise<void> {
   if (there?.isDirectory() === true)
     throw new SkeinError(
       'OPTION_INVALID',
-      `${file} is a folder, which no file replaces: name a file in it, or another place`,
+      `${file} is a directory; give the path of a file instead`,
     );
   // Renaming over a special file would replace it, for example /dev/null.
   if (there !== undefined && !there.isFile())
-    throw new SkeinError('OPTION_INVALID', `${file} is there and is no file: it is not replaced`);
+    throw new SkeinError(
+      'OPTION_INVALID',
+      `${file} exists and is not a regular file, so it will not be overwritten`,
+    );
   const folder = path.dirname(file);
   const above = await stat(folder).catch(() => undefined);
   if (above?.isDirectory() !== true)
-    throw new SkeinError('OPTION_INVALID', `${file} could not be written: ${folder} is no folder`);
+    throw new SkeinError(
+      'OPTION_INVALID',
+      `${file} could not be written: ${folder} is not a directory`,
+    );
 }
 
 /**
@@ -191,7 +197,7 @@ export async function makeFolder(folder: string): Promise<void> {
   const there = await stat(folder).catch(() => undefined);
   if (there?.isDirectory() === true) return;
   if (there !== undefined)
-    throw new SkeinError('OPTION_INVALID', `${folder} is there and is no folder`);
+    throw new SkeinError('OPTION_INVALID', `${folder} exists and is not a directory`);
   const above = path.dirname(folder);
   if (above !== folder) await makeFolder(above);
   await mkdir(folder).catch((cause: NodeJS.ErrnoException) => {

@@ -1,55 +1,93 @@
 /** The banner that a node prints once it has started. */
-import type { RunningNode } from '../../io/running-node.ts';
-import { nodeLabel } from './format.ts';
+import { isIPv4 } from 'node:net';
+import { shellWord } from '../../core/lib/shell-word.ts';
+import { programName } from '../../io/program-name.ts';
+import type { JoinLine, RunningNode } from '../../io/running-node.ts';
+import type { NodeOptions } from '../../options.ts';
 import type { Paint } from './render.ts';
 
-/** The likeliest come first; a machine may have a dozen addresses. */
-const JOIN_LINES_MAX = 3;
+/** The maximum number of addresses in the join command. A host may have a dozen, and the best come first. */
+const JOIN_ADDRESSES_MAX = 3;
+const LOOPBACK = /^(?:127\.|\[::1\]|localhost:)/;
+const LINK_LOCAL = /^169\.254\./;
 
-/**
- * Formats the banner for a terminal: the node's name, the web UI's address, and the command that
- * adds another node.
- */
-export function startBlock(node: RunningNode, version: string, paint: Paint): string {
+/** Formats the banner for a terminal: the node's name, the web UI's address, and the command that adds another node. */
+export function startBlock(
+  node: RunningNode,
+  options: NodeOptions,
+  version: string,
+  paint: Paint,
+): string {
   const rows: [string, string][] = [
-    ['node', paint('bold', nodeLabel(node.name, node.nodeId))],
-    ['cluster', node.clusterName],
-    ...apiRows(node),
-    ...head('p2p', node.addresses),
-    ['data', node.dataDir],
-    ...joinRows(node),
+    ['Node', paint('bold', node.name)],
+    ['Cluster', node.clusterName],
+    ['Data', node.dataDir],
+    ...httpRows(node, paint),
   ];
   return [
     paint('bold', `skein ${version}`),
     ...rows.map(([name, text]) => `  ${name.padEnd(8)} ${text}`),
+    ...joinBlock(node.joinLines, options),
     '',
   ].join('\n');
 }
 
-function apiRows({ httpUrl, httpAccess, newHttpToken }: RunningNode): [string, string][] {
+function httpRows(
+  { httpUrl, httpAccess, newHttpToken }: RunningNode,
+  paint: Paint,
+): [string, string][] {
   if (httpUrl === '') return [];
   const token: [string, string][] =
-    newHttpToken === undefined ? [] : [['', `A new token was made: ${newHttpToken}`]];
-  return [['API', `${httpUrl}/api/v1`], ['', `for ${httpAccess}`], ...token];
+    newHttpToken === undefined ? [] : [['Token', `${newHttpToken} (newly generated)`]];
+  return [['Web UI', paint('bold', httpUrl)], ['Access', httpAccess], ...token];
 }
 
-/** Returns the join command. It includes the cluster key only if this start generated the key. */
-function joinRows(node: RunningNode): [string, string][] {
-  const isNew = node.joinLines.some((join) => join.textWithKey !== undefined);
-  const rows = head(
-    'join',
-    node.joinLines.slice(0, JOIN_LINES_MAX).map((join) => join.textWithKey ?? join.text),
+/**
+ * Returns the instructions for adding a node. They include the cluster key only if this start generated it. Otherwise a
+ * placeholder stands in, because a node that is started without a key generates its own and cannot join.
+ */
+function joinBlock(
+  [best, ...others]: readonly JoinLine[],
+  { profile, key, keyFile }: NodeOptions,
+): string[] {
+  if (best === undefined) return [];
+  // It is not known which of this host's networks the new node is on, so the command names several.
+  const alternatives = others
+    .map(addressOf)
+    .filter(isRoutableIPv4)
+    .slice(0, JOIN_ADDRESSES_MAX - 1);
+  const command = [
+    // Some shells would take the brackets of an IPv6 address for a glob.
+    (best.textWithKey ?? `SKEIN_KEY=<key> ${best.text}`).replace(/\[\S+\]:\d+/, "'$&'"),
+    ...alternatives.map((address) => `--bootstrap ${address}`),
+    ...(profile === 'default' ? [] : [`--profile ${profile}`]),
+  ].join(' ');
+  const keyShow = `\`${programName()} key show${keyFile === '' ? '' : ` --key-file ${shellWord(keyFile)}`}\``;
+  // A key from the environment is not stored, so `key show` would not find it in another shell.
+  const keySource =
+    key === ''
+      ? `the cluster key, which ${keyShow} prints on this host`
+      : 'the SKEIN_KEY that this node was started with';
+  return [
+    '',
+    LOOPBACK.test(addressOf(best))
+      ? 'This node has only a loopback address. To add a node on this host, run:'
+      : 'To add a node, run this on another host:',
+    `  ${command}`,
+    best.textWithKey === undefined
+      ? `Replace <key> with ${keySource}.`
+      : `Keep this new cluster key secret: anyone who has it can join. ${keyShow} prints it again.`,
+  ];
+}
+
+function addressOf({ text }: JoinLine): string {
+  return /--bootstrap (\S+)/.exec(text)?.[1] ?? '';
+}
+
+function isRoutableIPv4(address: string): boolean {
+  return (
+    isIPv4(address.replace(/:\d+$/, '')) && !LOOPBACK.test(address) && !LINK_LOCAL.test(address)
   );
-  if (isNew)
-    return [
-      ...rows,
-      ['', 'A new cluster key was made: whoever has it is a member. Later: skein key show'],
-    ];
-  return rows.length === 0 ? [] : [...rows, ['', 'with the key in front: skein key show']];
-}
-
-function head(name: string, lines: readonly string[]): [string, string][] {
-  return lines.map((text, i) => [i === 0 ? name : '', text]);
 }
 
 /** Returns the fields of the `node-started` log event. They contain no key or token. */

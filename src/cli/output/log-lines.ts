@@ -216,8 +216,8 @@ function lostWords({ attempt, node, why }: Extract<LogEventJson, { type: 'lost' 
     case 'node':
       return `the log of attempt ${attempt} was lost with node ${oneLine(node)}`;
     case 'dropped':
-      return `attempt ${attempt} was stopped on ${oneLine(node)}: the rest of its log is not kept`;
+      return `attempt ${attempt} was stopped on ${oneLine(node)}: the rest of its log was discarded`;
     case 'silent':
-      return `${oneLine(node)}, which executes attempt ${attempt}, does not answer`;
+      return `${oneLine(node)}, which is running attempt ${attempt}, is not responding`;
   }
 }

@@ -9,7 +9,9 @@ const formats = ['table', 'wide', 'json', 'yaml', 'name', 'jsonl'] as const;
 export type Format = (typeof formats)[number];
 
 export function outputOption(fallback: Format = 'table'): Option {
-  return new Option('-o, --output <format>', 'how to print').choices(formats).default(fallback);
+  return new Option('-o, --output <format>', 'Set the output format')
+    .choices(formats)
+    .default(fallback);
 }
 
 export function isForPeople(format: Format): boolean {

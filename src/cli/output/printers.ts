@@ -98,7 +98,7 @@ function linePrinter(io: CliIo): FollowPrinter {
     },
     copy: (event) => known !== undefined && line(io.stdout, hedgeLine(known, event, paint)),
     waits(why, isNews) {
-      if (why !== '' && isNews) line(io.stdout, `waits: ${why}`);
+      if (why !== '' && isNews) line(io.stdout, `waiting: ${why}`);
     },
     paused: (on, reason) => line(io.stdout, pausedWords(on, reason)),
     end: () => clearInterval(heartbeat),
@@ -107,8 +107,8 @@ function linePrinter(io: CliIo): FollowPrinter {
 
 function pausedWords(on: boolean, reason: string): string {
   return on
-    ? `paused${reason === '' ? '' : ` (${oneLine(reason)})`}: nothing new is executed until it is resumed`
-    : 'goes on';
+    ? `paused${reason === '' ? '' : ` (${oneLine(reason)})`}: no new modules start until the run is resumed`
+    : 'resumed';
 }
 
 /**

@@ -87,7 +87,7 @@ function transitionWords(
     default:
       return before === 'waiting' || before === 'ready'
         ? undefined
-        : `${paint('yellow', 'waits again')}${why}`;
+        : `${paint('yellow', 'requeued')}${why}`;
   }
 }
 
@@ -140,7 +140,7 @@ export function liveBlock(
         `  ${paint('cyan', '●')} ${oneLine(module.title)}  ${paint('dim', `${oneLine(module.node)} ${clock(now - module.startedAt)}${progressWords(tracker.progressOf(module.name))}`)}`,
     );
   if (running.length > BLOCK_ROWS_MAX) rows.push(`  … and ${running.length - BLOCK_ROWS_MAX} more`);
-  if (waiting !== '') rows.push(`  ${paint('yellow', `waits: ${waiting}`)}`);
+  if (waiting !== '') rows.push(`  ${paint('yellow', `waiting: ${waiting}`)}`);
   return [headerLine(view, tracker, now, paint), ...rows].join('\n');
 }
 

@@ -69,7 +69,7 @@ export class UploadMeter {
 
 function sourceText({ files, bytes, done }: SourceProgress): string {
   const share = `${done.toLocaleString('en')} of ${files.toLocaleString('en')} files`;
-  return `source: looked at ${share} (${size(bytes)}), sending what is new`;
+  return `source: scanned ${share} (${size(bytes)}), uploading the new ones`;
 }
 
 /** The maximum number of skipped source files that are listed by name. */
@@ -78,7 +78,7 @@ const NAMED_MAX = 3;
 function leftOutText(names: readonly string[]): string {
   const more = names.length > NAMED_MAX ? ` and ${names.length - NAMED_MAX} more` : '';
   const shown = names.slice(0, NAMED_MAX).map((name) => JSON.stringify(name));
-  return `source: left out, since no other machine could use it: ${shown.join(', ')}${more}`;
+  return `source: skipped files that other nodes could not use: ${shown.join(', ')}${more}`;
 }
 
 async function* counted(

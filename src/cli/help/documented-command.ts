@@ -1,0 +1,41 @@
+/** A commander command that carries its own documentation, from which `--help` and docs/reference/cli.md are generated. */
+import { Command } from 'commander';
+
+export interface CommandDoc {
+  /** One line that begins with a verb and has no full stop. */
+  readonly summary: string;
+  /** Paragraphs that follow the summary. Code is written in backticks. */
+  readonly details?: readonly string[];
+  /** Descriptions of the positional arguments by name. Arguments such as `run` and `node` have a default description. */
+  readonly arguments?: Readonly<Record<string, string>>;
+  /** Every command needs at least one. A command with subcommands defaults to the first example of each. */
+  readonly examples?: readonly Example[];
+  /** Additional lists, which are shown after the options. */
+  readonly sections?: readonly HelpSection[];
+}
+
+export type Example = readonly [purpose: string, commandLine: string];
+
+export interface HelpSection {
+  readonly heading: string;
+  readonly rows: readonly (readonly [term: string, description: string])[];
+}
+
+export class DocumentedCommand extends Command {
+  declare readonly commands: readonly DocumentedCommand[];
+  doc: CommandDoc = { summary: '' };
+
+  override createCommand(name?: string): DocumentedCommand {
+    return new DocumentedCommand(name);
+  }
+
+  document(doc: CommandDoc): this {
+    this.doc = doc;
+    return this;
+  }
+
+  /** Returns this command and all commands below it, parents first. */
+  tree(): DocumentedCommand[] {
+    return [this, ...this.commands.flatMap((command) => command.tree())];
+  }
+}

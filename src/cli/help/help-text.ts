@@ -1,0 +1,47 @@
+/** Lays out a help page for a terminal of a given width. */
+import type { HelpSection } from './documented-command.ts';
+import type { HelpPage } from './help-page.ts';
+
+/** Longer lines are hard to read, however wide the terminal is. */
+const WIDTH_MAX = 120;
+/** If less than this remains to the right of the terms, each description goes below its term. */
+const DESCRIPTION_WIDTH_MIN = 36;
+const INDENT = '  ';
+
+export function helpText(page: HelpPage, columns: number): string {
+  const width = Math.min(columns, WIDTH_MAX);
+  // Command lines are never wrapped, so that they can be copied.
+  const examples = page.examples.map(([purpose, commandLine]) =>
+    [...wrap(purpose, width, `${INDENT}# `), `${INDENT}$ ${commandLine}`].join('\n'),
+  );
+  const blocks = [
+    `Usage: ${page.usage}`,
+    ...page.paragraphs.map((paragraph) => wrap(paragraph, width).join('\n')),
+    ...page.sections.map((section) => sectionText(section, width)),
+    `Examples:\n${examples.join('\n\n')}`,
+  ];
+  return `${blocks.join('\n\n')}\n`;
+}
+
+function sectionText({ heading, rows }: HelpSection, width: number): string {
+  const column = Math.max(...rows.map(([term]) => term.length)) + 2 * INDENT.length;
+  const lines = rows.flatMap(([term, description]) => {
+    if (width - column < DESCRIPTION_WIDTH_MIN)
+      return [INDENT + term, ...wrap(description, width, INDENT.repeat(3))];
+    const [first = '', ...rest] = wrap(description, width, ' '.repeat(column));
+    return [(INDENT + term).padEnd(column) + first.slice(column), ...rest];
+  });
+  return [`${heading}:`, ...lines].join('\n');
+}
+
+/** Breaks text at spaces into lines that begin with `prefix`. Only a single word can make a line exceed `width`. */
+function wrap(text: string, width: number, prefix = ''): string[] {
+  const lines: string[] = [];
+  for (const word of text.split(' ')) {
+    const last = lines.at(-1);
+    if (last !== undefined && last.length + 1 + word.length <= width)
+      lines[lines.length - 1] = `${last} ${word}`;
+    else lines.push(prefix + word);
+  }
+  return lines;
+}
