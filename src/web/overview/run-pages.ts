@@ -9,8 +9,8 @@ const PAGE_SIZE = 100;
 /** A refresh reloads at most this many rows from the top of the list. */
 const AGAIN_MAX = 1000;
 /**
- * The delay between refreshes is at least `AGAIN_MS`, and at least `AGAIN_SHARE` times the duration
- * of the last request.
+ * Refreshes are at least `AGAIN_MS` apart, or `AGAIN_SHARE` times the last request's duration if
+ * that is longer.
  */
 const AGAIN_MS = 500;
 const AGAIN_SHARE = 3;
