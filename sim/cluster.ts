@@ -307,7 +307,7 @@ export class Cluster {
   leaveNode(node: SimNode, now: boolean, left: () => void = () => undefined): void {
     const { incarnation } = node;
     if (incarnation === undefined) return;
-    this.line(node.name, now ? 'is told to leave at once' : 'is told to leave');
+    this.line(node.name, now ? 'is asked to leave immediately' : 'is asked to leave');
     node.leaving = true;
     this.checkers.tables.leaving(node.id);
     const gone = (): void => {
@@ -332,7 +332,7 @@ export class Cluster {
   resumeNode(node: SimNode): void {
     if (node.state !== 'paused') return;
     this.#wake(node);
-    this.line(node.name, 'goes on');
+    this.line(node.name, 'resumes');
     node.incarnation?.process.resume();
   }
 
@@ -341,7 +341,7 @@ export class Cluster {
    */
   suspendNode(node: SimNode): void {
     if (node.state !== 'up') return;
-    this.line(node.name, 'falls asleep');
+    this.line(node.name, 'is suspended');
     node.incarnation?.process.pause();
     node.incarnation?.modules.pause();
     node.clock.sleep(this.kernel.now);
@@ -516,7 +516,7 @@ export class Cluster {
     else
       this.report(
         'L5',
-        `${node.name} founds a cell ${(waitedMs / 1000).toFixed(1)} s after its start, though it worked for another one`,
+        `${node.name} bootstrapped a new cell only ${(waitedMs / 1000).toFixed(1)} s after starting, although it belonged to another cell`,
       );
   }
 
@@ -527,7 +527,7 @@ export class Cluster {
   #fatal(node: SimNode, process: Process, error: Error): void {
     this.line(node.name, `fatal: ${error.message}`);
     if (!isSkeinError(error, 'DISK_FAILED') || !node.diskFailed)
-      this.report('crash', `${node.name} ends itself: ${error.stack ?? error.message}`);
+      this.report('crash', `${node.name} exited unexpectedly: ${error.stack ?? error.message}`);
     if (node.incarnation?.process !== process) return;
     this.crashNode(node, 'process');
     this.onFatal?.(node);

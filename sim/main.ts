@@ -45,7 +45,7 @@ function runSeeds(args: MainArguments): number {
   }
   if (many) print(formatTotals(totals));
   if (many && args.html !== undefined && !paged)
-    print(`page      none: no seed failed, so ${args.html} was not written`);
+    print(`report    none: no seed failed, so ${args.html} was not written`);
   return exitCode;
 }
 
@@ -66,7 +66,7 @@ async function tellStories(args: MainArguments): Promise<number> {
 }
 
 function refused({ message }: Error): number {
-  stderr.write(`${message}\n\nnpm run sim -- --help shows every option\n`);
+  stderr.write(`${message}\n\nRun \`npm run sim -- --help\` to see all options.\n`);
   return EXIT_USAGE;
 }
 
@@ -78,7 +78,7 @@ async function main(): Promise<number> {
     if (args.live !== undefined) {
       checkPageFile('--live', args.live);
       writeFileSync(args.live, livePage());
-      print(`page      ${args.live}`);
+      print(`report    ${args.live}`);
       return EXIT_OK;
     }
   } catch (error) {

@@ -11,19 +11,25 @@ import { exitCodeOf, EXIT_OK, EXIT_USAGE } from './runner/exit-codes.ts';
 import { formatTotals, Totals, type Outcome } from './runner/report.ts';
 import { simulate } from './runner/run.ts';
 
-const USAGE = `npm run sim:sweep -- [options]
+const USAGE = `Run fresh simulator seeds for a fixed time and report any violations.
 
-  --minutes M    of wall time (default 60)
-  --seconds S    virtual seconds with faults, of each seed (default 60)
-  --nodes N      nodes of each simulation (default 5)
-  --parting      the cluster falls apart, its parts go on by themselves, and become one again
-  --seed S       the seeds are S, S+1, S+2 and so on (default: the commit)
-  --seeds N      at most so many seeds
-  --jobs N       processes at work (default 1)
-  --stop         at the first violation
-  --help
+Usage: npm run sim:sweep -- [options]
 
-exit codes: 0 nothing found, 2 usage, 10 a node crashed by itself, 11 no progress (liveness), 12 something wrong (correctness)`;
+Options:
+  --minutes M    Run for M minutes of wall time (default 60)
+  --seconds S    Inject faults for S virtual seconds per seed (default 60)
+  --nodes N      Simulate N nodes (default 5)
+  --parting      Let the sides of long partitions continue independently and merge later
+  --seed S       Use the seeds S, S+1, S+2, … (default: the current commit hash)
+  --seeds N      Stop after N seeds
+  --jobs N       Run N processes in parallel (default 1)
+  --stop         Stop at the first violation
+  --help         Show this help
+
+Example: npm run sim:sweep -- --minutes 10 --jobs 4
+
+Exit codes: 0 no violation, 2 invalid arguments, 10 a node crashed unexpectedly,
+            11 liveness violation, 12 safety violation`;
 
 interface SweepArguments {
   readonly minutes: number;
@@ -168,7 +174,7 @@ class Sweep {
         child.on('exit', (code, signal) =>
           code === 0
             ? done()
-            : failed(new Error(`a process of the sweep ended with ${signal ?? code}`)),
+            : failed(new Error(`a sweep worker process exited with ${signal ?? code}`)),
         );
         feed();
       });

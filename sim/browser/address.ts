@@ -47,7 +47,7 @@ export function checkAction(action: Action, machines: number): void {
 /** @throws Error that describes the invalid part of the fragment and the expected form. */
 export function decodeStory(address: string): Story {
   if (address.length > ADDRESS_LENGTH_MAX)
-    throw new Error(`the address has more than ${ADDRESS_LENGTH_MAX} characters`);
+    throw new Error(`the link is longer than ${ADDRESS_LENGTH_MAX} characters`);
   const parts = new Map(
     address
       .replace(/^#/, '')
@@ -67,7 +67,7 @@ export function decodeStory(address: string): Story {
   for (const [at, { atMs }] of deeds.entries())
     if (atMs < (deeds[at - 1]?.atMs ?? 0) || atMs > STORY_MS_MAX)
       throw new Error(
-        `do: ${atMs} ms is ${atMs > STORY_MS_MAX ? `more than ${STORY_MS_MAX} ms` : 'before what stands in front of it'}`,
+        `do: ${atMs} ms is ${atMs > STORY_MS_MAX ? `more than ${STORY_MS_MAX} ms` : 'earlier than the previous action'}`,
       );
   const story = {
     seed,
@@ -83,8 +83,7 @@ export function decodeStory(address: string): Story {
 function positionsIn(text: string, what: string): number[] {
   if (text === '') return [];
   return text.split(',').map((number) => {
-    if (!/^\d{1,4}$/.test(number))
-      throw new Error(`${what}: expected numbers of machines, such as 1,3`);
+    if (!/^\d{1,4}$/.test(number)) throw new Error(`${what}: expected node numbers, such as 1,3`);
     return Number(number) - 1;
   });
 }
@@ -92,12 +91,12 @@ function positionsIn(text: string, what: string): number[] {
 /** @throws Error if the story's nodes, or its `first` and `away` lists, are invalid. */
 export function checkMachines({ machines, first = [], away = [] }: Story): void {
   if (machines.length < 1 || machines.length > MACHINES_MAX)
-    throw new Error(`machines: expected 1 to ${MACHINES_MAX}, found ${machines.length}`);
+    throw new Error(`machines: expected 1 to ${MACHINES_MAX} nodes, found ${machines.length}`);
   const names = new Set<string>();
   for (const { name, slots } of machines) {
     if (name === '' || name.length > NAME_LENGTH_MAX)
-      throw new Error(`machines: a name has 1 to ${NAME_LENGTH_MAX} characters`);
-    if (names.has(name)) throw new Error(`machines: ${JSON.stringify(name)} is there twice`);
+      throw new Error(`machines: a node name must have 1 to ${NAME_LENGTH_MAX} characters`);
+    if (names.has(name)) throw new Error(`machines: duplicate node name ${JSON.stringify(name)}`);
     names.add(name);
     if (!Number.isInteger(slots) || slots < 0 || slots > SLOTS_MAX)
       throw new Error(`machines: ${name} has ${slots} slots; expected 0 to ${SLOTS_MAX}`);
@@ -106,9 +105,9 @@ export function checkMachines({ machines, first = [], away = [] }: Story): void 
   const wrong = places.find((at, position) => !(at in machines) || places.indexOf(at) !== position);
   if (wrong !== undefined)
     throw new Error(
-      `first, away: each is a machine from 1 to ${machines.length} and stands there once, not ${wrong + 1}`,
+      `first, away: expected distinct node numbers from 1 to ${machines.length}, found ${wrong + 1}`,
     );
-  if (away.length === machines.length) throw new Error('away: somebody has to be there');
+  if (away.length === machines.length) throw new Error('away: at least one node must be up');
 }
 
 function machineOf(text: string): Machine {
@@ -122,7 +121,7 @@ function decoded(text: string): string {
   try {
     return decodeURIComponent(text);
   } catch {
-    throw new Error(`the address is damaged at ${JSON.stringify(text.slice(0, 40))}`);
+    throw new Error(`the link has invalid URL encoding at ${JSON.stringify(text.slice(0, 40))}`);
   }
 }
 

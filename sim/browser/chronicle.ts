@@ -64,7 +64,7 @@ export class Chronicle {
         if (this.#cluster.leader() === undefined)
           this.#tell(
             'work',
-            `Nobody leads who could take ${action.work}: it is offered again until somebody does.`,
+            `There is no leader to accept ${action.work}. The client retries until there is one.`,
           );
         return;
       case 'slow':
@@ -93,11 +93,12 @@ export class Chronicle {
   #pathsChanged(before: readonly NamedPath[]): void {
     const cuts = this.#cuts();
     if (cuts.length === before.length) return;
-    if (cuts.length === 0) this.#tell('heal', 'All machines reach each other again.');
+    if (cuts.length === 0)
+      this.#tell('heal', 'The network is healed: all nodes can reach each other.');
     else
       this.#tell(
         cuts.length > before.length ? 'fault' : 'heal',
-        `Parts of the network are cut: ${describePaths(cuts)}.`,
+        `The network is partitioned: ${describePaths(cuts)}.`,
       );
   }
 
@@ -115,14 +116,11 @@ export class Chronicle {
       this.#leaderlessSince = undefined;
       this.#tell(
         'leader',
-        `${name} is elected and leads${gapMs < GAP_MS_MIN ? '' : `, after ${seconds(gapMs)} without a leader`}.`,
+        `${name} is elected leader${gapMs < GAP_MS_MIN ? '' : ` after ${seconds(gapMs)} without a leader`}.`,
       );
     } else if (led !== undefined) {
       this.#lost(name);
-      this.#tell(
-        'leader',
-        `${name} leads no more: without a majority behind it, it may decide nothing.`,
-      );
+      this.#tell('leader', `${name} steps down as leader because it has no quorum.`);
     }
   }
 
@@ -145,7 +143,7 @@ export class Chronicle {
     if (!first) return;
     if (entry.kind === 'config' && entry.config?.outgoing.length === 0) {
       const voters = this.#votersOf(entry.config);
-      if (voters !== this.#voters) this.#tell('voters', `From here on ${voters} vote.`);
+      if (voters !== this.#voters) this.#tell('voters', `The voters are now ${voters}.`);
       this.#voters = voters;
     }
     const runOf = (run: RunNumber): RunRecord | undefined => node.replica?.state.runs.get(run);
@@ -167,7 +165,7 @@ export class Chronicle {
     for (const [name, count] of freed)
       this.#tell(
         'work',
-        `${name} does not answer: ${steps(count)} that it had ${count === 1 ? 'begins' : 'begin'} again elsewhere.`,
+        `${name} is not responding, so ${steps(count)} ${count === 1 ? 'is' : 'are'} requeued.`,
       );
     if (command?.type !== 'results' || reply?.type !== 'results') return;
     for (const [at, { run, module }] of command.items.entries()) {
@@ -175,14 +173,14 @@ export class Chronicle {
       if (reply.verdicts[at] === 'stale' && record !== undefined)
         this.#tell(
           'work',
-          `A result of ${moduleName(record)} comes too late: another machine has it by now, so it does not count.`,
+          `A late result of ${moduleName(record)} is discarded because another node has taken over the module.`,
         );
     }
   }
 
   #begins(run: RunRecord | undefined): void {
     if (run !== undefined)
-      this.#tell('work', `${run.spec.name} begins: ${steps(run.modules.length)}.`);
+      this.#tell('work', `${run.spec.name} starts with ${steps(run.modules.length)}.`);
   }
 
   #ends(run: RunRecord | undefined): void {
@@ -194,20 +192,20 @@ export class Chronicle {
     const took = seconds(run.finishedAt - run.submittedAt);
     const twice =
       repeated === 0
-        ? 'Nothing had to be done twice.'
-        : `${steps(repeated)} had to begin again, and ${repeated === 1 ? 'counts' : 'each counts'} once.`;
+        ? 'No module had to run twice.'
+        : `${steps(repeated)} had to restart, and ${repeated === 1 ? 'was' : 'each was'} recorded once.`;
     this.#tell(
       'work',
       run.phase === 'succeeded'
-        ? `${run.spec.name} is done after ${took}. ${twice}`
-        : `${run.spec.name} has ${run.phase} after ${took}: ${shownReason(run.reason)}`,
+        ? `${run.spec.name} succeeded after ${took}. ${twice}`
+        : `${run.spec.name} ${run.phase === 'cancelled' ? 'was cancelled' : run.phase} after ${took}: ${shownReason(run.reason)}`,
     );
   }
 
   #listed(machines: readonly SimNode[], all = 'all'): string {
     const { length } = machines;
     return length > 2 && length === this.#cluster.nodes.length
-      ? `${all} ${length} machines`
+      ? `${all} ${length} nodes`
       : listed(machines.map(({ name }) => name));
   }
 
@@ -227,13 +225,13 @@ function machinesText(
     case 'power':
       return ['fault', `${who} ${isOne ? 'loses' : 'lose'} power.`];
     case 'start':
-      return ['heal', `${who} ${isOne ? 'starts' : 'start'} again.`];
+      return ['heal', `${who} ${isOne ? 'restarts' : 'restart'}.`];
     case 'pause':
-      return ['fault', `${who} ${isOne ? 'stands' : 'stand'} still.`];
+      return ['fault', `${who} ${isOne ? 'is' : 'are'} paused.`];
     case 'sleep':
-      return ['fault', `${who} ${isOne ? 'falls' : 'fall'} asleep.`];
+      return ['fault', `${who} ${isOne ? 'is' : 'are'} suspended.`];
     case 'resume':
-      return ['heal', `${who} ${isOne ? 'goes' : 'go'} on.`];
+      return ['heal', `${who} ${isOne ? 'resumes' : 'resume'}.`];
   }
 }
 
@@ -244,12 +242,12 @@ function listed(names: readonly string[]): string {
       ? [...names.slice(0, NAMES_MAX - 1), `${names.length - NAMES_MAX + 1} more`]
       : names;
   return shown.length < 2
-    ? (shown[0] ?? 'nobody')
+    ? (shown[0] ?? 'none')
     : `${shown.slice(0, -1).join(', ')} and ${shown.at(-1)}`;
 }
 
 function steps(count: number): string {
-  return count === 1 ? '1 step' : `${count} steps`;
+  return count === 1 ? '1 module' : `${count} modules`;
 }
 
 function seconds(ms: number): string {

@@ -27,7 +27,7 @@ function join(cluster: Cluster, nodes: readonly SimNode[]): void {
   boot(cluster, nodes);
   if (cluster.runUntil(() => isFormed(cluster, nodes), FORMATION_MS, 50)) return;
   throw new Error(
-    `the simulated nodes did not find each other within ${FORMATION_MS / 1000} s${cluster.violation === undefined ? '' : `: ${cluster.violation.message}`}`,
+    `the simulated nodes did not form a cluster within ${FORMATION_MS / 1000} s${cluster.violation === undefined ? '' : `: ${cluster.violation.message}`}`,
   );
 }
 

@@ -121,7 +121,7 @@ export class Session {
     checkAction(action, this.#story.machines.length);
     if (action.type === 'submit' && !Object.hasOwn(this.#works, action.work))
       throw new Error(
-        `there is no work ${JSON.stringify(action.work)}; there are ${Object.keys(this.#works).join(', ')}`,
+        `unknown pipeline ${JSON.stringify(action.work)}; choose one of ${Object.keys(this.#works).join(', ')}`,
       );
   }
 

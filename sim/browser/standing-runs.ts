@@ -41,7 +41,7 @@ export class StandingRuns {
     const areAccepted = (): boolean =>
       runs.every(({ submission }) => submission.accepted !== undefined);
     if (!cluster.runUntil(areAccepted, ACCEPTED_MS, 1))
-      throw new Error('the simulated cluster does not take the runs that are under way');
+      throw new Error('the simulated cluster did not accept the runs that are in progress');
     for (const { submission, steps } of runs) this.#claim(cluster, submission, steps);
     this.#isHolding = false;
     cluster.run(beginMs - cluster.kernel.now);

@@ -32,7 +32,10 @@ export class AgeChecker implements Checker {
   saysItSlept({ id, name }: { readonly id: NodeId; readonly name: string }): void {
     const now = this.#conditions.now();
     if (this.#conditions.clocks.sleptMs(id, this.#wokeAt.get(id) ?? 0, now) === 0)
-      this.#report('S34', `${name} stops what lives by leases, though its machine did not sleep`);
+      this.#report(
+        'S34',
+        `${name} stopped its lease-bound work although its machine was not suspended`,
+      );
     this.#wokeAt.set(id, now);
   }
 
@@ -53,7 +56,7 @@ export class AgeChecker implements Checker {
       if (!isFull)
         this.#report(
           'S35',
-          `run ${event.runId} is forgotten ${Math.round((now - endedAt) / 1000)} s after its end`,
+          `run ${event.runId} was deleted only ${Math.round((now - endedAt) / 1000)} s after it ended`,
         );
     }
   }

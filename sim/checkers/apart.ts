@@ -27,7 +27,10 @@ export class ApartChecker implements Checker {
     ledger.onRepeat = ({ name, runId, node }) => {
       // A node that was confirmed to be off may hold the only record of a success.
       if (this.#vouched.size === 0)
-        report('S43', `effectful module ${name} of ${runId} has succeeded, and begins on ${node}`);
+        report(
+          'S43',
+          `effectful module ${name} of ${runId} started on ${node} after it had already succeeded`,
+        );
     };
   }
 
@@ -79,7 +82,7 @@ export class ApartChecker implements Checker {
     if (isLeft || isOnly)
       this.#report(
         'S42',
-        `module ${index} of ${run.runId} is claimed, though ${rivals.map(({ cell }) => cell.slice(0, 8)).join()} may execute it`,
+        `module ${index} of ${run.runId} was claimed although diverged cell ${rivals.map(({ cell }) => cell.slice(0, 8)).join()} may run it`,
       );
   }
 }

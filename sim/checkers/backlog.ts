@@ -8,5 +8,5 @@ import type { Report } from './checker.ts';
 /** @param queuedBytes Bytes waiting on this link's work channel just after a message was queued. */
 export function checkBacklog(report: Report, from: string, to: string, queuedBytes: number): void {
   if (queuedBytes > MESSAGE_BYTES_MAX)
-    report('L14', `${from} has ${queuedBytes} bytes waiting for ${to} on the work channel`);
+    report('L14', `${from} has ${queuedBytes} bytes queued for ${to} on the work channel`);
 }

@@ -102,7 +102,7 @@ export class ClaimChecker implements Checker {
     ledger.onForeign = ({ name, runId, node, fence }) =>
       report(
         'S19',
-        `${name} of run ${runId} goes on from a checkpoint of other inputs on ${node} under fence ${fence}`,
+        `${name} of run ${runId} resumed on ${node} under fence ${fence} from a checkpoint of different inputs`,
       );
   }
 
@@ -122,7 +122,7 @@ export class ClaimChecker implements Checker {
     }
     this.#report(
       'S20',
-      `effectful module ${second.name} of ${second.runId} starts on ${second.node} under fence ${second.fence} while ${first.node} still executes it under ${first.fence}`,
+      `effectful module ${second.name} of ${second.runId} started on ${second.node} under fence ${second.fence} while ${first.node} was still running it under fence ${first.fence}`,
     );
   }
 
@@ -163,7 +163,7 @@ export class ClaimChecker implements Checker {
       if (before !== undefined && isFinal(before.phase) && before.phase !== phase && !isCorrected)
         this.#report(
           'S18',
-          `module ${index} of ${run.runId} becomes ${phase} after it was ${before.phase}`,
+          `module ${index} of ${run.runId} became ${phase} after it had already ended as ${before.phase}`,
         );
       this.#modules.set(`${key}/${index}`, {
         name,
@@ -194,12 +194,12 @@ export class ClaimChecker implements Checker {
     if (owners.length === 0)
       this.#report(
         'S17',
-        `${node.name} starts under fence ${fence} (session ${session}) that no committed claim has`,
+        `${node.name} started a module under fence ${fence} (session ${session}), which belongs to no committed claim`,
       );
     else
       this.#report(
         'S17',
-        `${node.name} starts under fence ${fence}, which ${owners.join(' and ')} holds`,
+        `${node.name} started a module under fence ${fence}, which belongs to ${owners.join(' and ')}`,
       );
   }
 
@@ -225,7 +225,7 @@ export class ClaimChecker implements Checker {
       if (before !== undefined)
         this.#report(
           'S18',
-          `run ${event.runId} ends as ${event.phase} after it had ended as ${before}`,
+          `run ${event.runId} ended as ${event.phase} after it had already ended as ${before}`,
         );
       this.#finalRuns.set(key, event.phase);
       this.#specs.delete(key);
@@ -299,7 +299,7 @@ export class ClaimChecker implements Checker {
     ) {
       this.#report(
         'S18',
-        `${name} becomes ${event.phase} after it was ${followed.phase} in generation ${followed.generation}`,
+        `${name} became ${event.phase} after it had ended as ${followed.phase} in generation ${followed.generation}`,
       );
     }
     followed.generation = generation ?? followed.generation;
@@ -314,7 +314,7 @@ export class ClaimChecker implements Checker {
     if (again) {
       // A node that reconnects keeps its claim under the same fence in its new session.
       if (!this.#isIssued(cell, event.fence, holder))
-        this.#report('S16', `${name} is claimed under fence ${event.fence} by two nodes`);
+        this.#report('S16', `${name} was claimed by two nodes under fence ${event.fence}`);
     } else {
       this.claims += 1;
       if (followed.lastFence !== 0) this.claimsAgain += 1;
@@ -322,18 +322,18 @@ export class ClaimChecker implements Checker {
       if (followed.session !== 0)
         this.#report(
           'S16',
-          `${name} is claimed by session ${event.session} while session ${followed.session} holds it`,
+          `${name} was claimed by session ${event.session} while session ${followed.session} still held it`,
         );
       if (event.fence < followed.lastFence)
         this.#report(
           'S16',
-          `${name}: fence goes back from ${followed.lastFence} to ${event.fence}`,
+          `${name}: the fence decreased from ${followed.lastFence} to ${event.fence}`,
         );
       if (holder !== undefined) this.#issued.set(`${cell} ${event.fence}`, holder);
     }
     // S22: no module is claimed after its run has ended, for example by cancellation.
     if (this.#finalRuns.has(`${cell} ${event.run}`))
-      this.#report('S22', `${name} is claimed after its run had ended`);
+      this.#report('S22', `${name} was claimed after its run had ended`);
     followed.lastFence = event.fence;
     followed.session = event.session;
     const run = node.replica?.state.runs.get(event.run);
@@ -347,13 +347,13 @@ export class ClaimChecker implements Checker {
     if (module.item !== -1 && this.#failedLists.has(`${cell} ${event.run}/${module.template}`))
       this.#report(
         'S22',
-        `${name} is claimed after another item of its list had failed, which says fail-fast`,
+        `${name} was claimed after another item of its fail-fast list had failed`,
       );
     // S19: a module can be claimed only when all its dependencies are done. In runs with conditions
     // any final phase counts as done, and S39 checks the rest.
     const open = spec.needs.filter((need) => !isMet(run.modules[need]!));
     if (open.length > 0)
-      this.#report('S19', `${name} is claimed though its needs ${open.join()} are not done`);
+      this.#report('S19', `${name} was claimed before its dependencies ${open.join()} were done`);
   }
 
   /**
@@ -365,7 +365,7 @@ export class ClaimChecker implements Checker {
     const followed = this.#modules.get(`${cell} ${event.run}/${event.module}`);
     const name = `module ${event.module} of ${event.runId}`;
     if (followed === undefined || followed.session === 0)
-      return this.#report('S16', `${name} has a second copy and no first one`);
+      return this.#report('S16', `${name} has a hedge claim but no first claim`);
     if (!event.on) {
       // The first execution ended, so the hedge becomes the module's claim.
       if (event.fence === followed.lastFence && followed.hedge !== undefined) {
@@ -378,20 +378,20 @@ export class ClaimChecker implements Checker {
     const holder = this.#holderOf(applied, event.session);
     const again = followed.hedge?.fence === event.fence;
     if (again && !this.#isIssued(cell, event.fence, holder))
-      this.#report('S16', `${name} is claimed under fence ${event.fence} by two nodes`);
+      this.#report('S16', `${name} was claimed by two nodes under fence ${event.fence}`);
     if (!again && (followed.hedge !== undefined || event.fence <= followed.lastFence))
       this.#report(
         'S16',
-        `${name} is claimed a third time, or fence ${event.fence} is not above ${followed.lastFence}`,
+        `${name} has a third claim, or its hedge fence ${event.fence} is not above fence ${followed.lastFence}`,
       );
     if (holder === this.#holderOf(applied, followed.session))
-      this.#report('S16', `${name} is claimed twice by one node`);
+      this.#report('S16', `${name} was claimed twice by the same node`);
     const module = node.replica?.state.runs.get(event.run)?.modules[event.module];
     const spec = module === undefined ? undefined : specOf(module);
     if (spec?.effectful === true || (spec !== undefined && !((spec.policy?.hedgeFactor ?? 0) > 0)))
-      this.#report('S16', `${name} is claimed twice and does not ask for it`);
+      this.#report('S16', `${name} was hedged although it does not allow hedging`);
     if (this.#finalRuns.has(`${cell} ${event.run}`))
-      this.#report('S22', `${name} is claimed after its run had ended`);
+      this.#report('S22', `${name} was claimed after its run had ended`);
     if (!again) this.hedges += 1;
     if (holder !== undefined) this.#issued.set(`${cell} ${event.fence}`, holder);
     followed.hedge = { fence: event.fence, session: event.session };
@@ -441,12 +441,15 @@ export class ClaimChecker implements Checker {
     )
       this.#report(
         'S19',
-        `${name} recorded ${JSON.stringify(recorded)}, which does not come from its inputs`,
+        `${name} recorded the output ${JSON.stringify(recorded)}, which does not match its inputs`,
       );
     if (module.reusedFrom !== 0) {
       this.reused += 1;
       if (spec.cache !== true && run.rerunOf === 0 && !run.summary)
-        this.#report('S18', `${name} took over a result and did not ask for it`);
+        this.#report(
+          'S18',
+          `${name} reused a result although it is neither cached nor part of a rerun`,
+        );
       return;
     }
     // The ledger must also contain a successful execution under this fence.
@@ -456,7 +459,7 @@ export class ClaimChecker implements Checker {
     if (!executions.some(({ end, ok }) => end === 'finished' && ok))
       this.#report(
         'S18',
-        `${name} succeeded under fence ${event.fence}, but no execution under it did`,
+        `${name} is recorded as succeeded under fence ${event.fence}, but no execution under that fence succeeded`,
       );
     if (executions.length > 1)
       this.#report(
@@ -555,7 +558,7 @@ export class ClaimChecker implements Checker {
       );
       if (item.outcome.ok && !isFree) followed.recorded += 1;
       if (!item.outcome.ok && item.fence === followed.failedFence)
-        this.#report('S18', `${name}: the failure under fence ${item.fence} is recorded twice`);
+        this.#report('S18', `${name}: the failure under fence ${item.fence} was recorded twice`);
       if (!item.outcome.ok) followed.failedFence = item.fence;
       if (followed.recorded > 1)
         this.#report('S18', `${name} has ${followed.recorded} recorded results`);
@@ -563,7 +566,7 @@ export class ClaimChecker implements Checker {
       if (followed.effectful && item.fence !== followed.lastFence)
         this.#report(
           'S20',
-          `${name} is effectful and was recorded under fence ${item.fence}, though ${followed.lastFence} was issued since`,
+          `effectful ${name} was recorded under fence ${item.fence} although fence ${followed.lastFence} had been issued since`,
         );
     }
   }

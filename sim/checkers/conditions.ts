@@ -156,9 +156,12 @@ export class ConditionChecker implements Checker {
     const { name, needs } = run.spec.modules[position]!;
     const open = needs.filter((need) => !isOver(run.phases.get(need)));
     if (open.length > 0)
-      return this.#report('S39', `${name} of ${runId} is claimed before ${open.join()} has ended`);
+      return this.#report(
+        'S39',
+        `${name} of ${runId} was claimed before its dependencies ${open.join()} had ended`,
+      );
     if (!this.#holds(run, position))
-      this.#report('S39', `${name} of ${runId} is claimed though its condition is false`);
+      this.#report('S39', `${name} of ${runId} was claimed although its condition is false`);
   }
 
   /**
@@ -172,7 +175,7 @@ export class ConditionChecker implements Checker {
     if (this.#isBoundToFailed(run, position)) return;
     this.skipped += 1;
     if (this.#holds(run, position))
-      this.#report('S40', `${module.name} of ${runId} is left out though its condition holds`);
+      this.#report('S40', `${module.name} of ${runId} was skipped although its condition is true`);
   }
 
   /** Whether a module in one of this module's `together` groups has failed. */

@@ -47,7 +47,7 @@ export class CopyChecker implements Checker {
     this.#nodeOf = nodeOf;
     if (ledger !== undefined)
       ledger.onLacking = ({ name, runId, node }, { cid, what }) =>
-        report('S24', `${name} of run ${runId} began on ${node} without ${what}, ${cid}`);
+        report('S24', `${name} of run ${runId} started on ${node} without ${what} (${cid})`);
   }
 
   applied({ node, cell, command, reply, events, first, inherited }: Applied): void {
@@ -107,7 +107,7 @@ export class CopyChecker implements Checker {
       if (event.phase === 'succeeded' && module !== undefined)
         this.#report(
           'S24',
-          `run ${event.run} has succeeded, and nobody has said that the files are there that its module ${module} took over`,
+          `run ${event.run} succeeded, but no node confirmed that it has the files that module ${module} reused`,
         );
       this.#unseen.delete(key);
       this.#specs.delete(key);
@@ -157,7 +157,7 @@ export class CopyChecker implements Checker {
     if (present.length < Math.min(wanted, able))
       this.#report(
         'S24',
-        `${name} was recorded with ${present.length} copies, though ${Math.min(wanted, able)} could have been had`,
+        `${name} was recorded with ${present.length} copies of its outputs although ${Math.min(wanted, able)} were possible`,
       );
     // The first holder is the node that ran the module.
     for (const [position, holder] of holders.entries())
@@ -176,7 +176,7 @@ export class CopyChecker implements Checker {
     if (lacking.length > 0)
       this.#report(
         'S24',
-        `${name}: ${holder} is named as a holder and does not have ${lacking[0]}`,
+        `${name}: ${holder} is recorded as a holder but does not have ${lacking[0]}`,
       );
   }
 }

@@ -44,7 +44,7 @@ export class ElectionChecker implements Checker {
     if (!isVoter(replica.raft.config, replica.self))
       this.#report(
         'S10',
-        `${node.name} leads term ${replica.raft.term} without a vote in its own configuration`,
+        `${node.name} leads term ${replica.raft.term} but is not a voter in its own configuration`,
       );
     if (other === undefined) {
       this.elections += 1;
@@ -74,7 +74,7 @@ export class ElectionChecker implements Checker {
     else if (other !== candidate)
       this.#report(
         'S6',
-        `${node.name} votes for ${candidate} in term ${term} and had voted for ${other}`,
+        `${node.name} voted for ${candidate} in term ${term} after it had voted for ${other}`,
       );
   }
 
@@ -87,7 +87,10 @@ export class ElectionChecker implements Checker {
     if (this.#lostDisks.has(key)) return;
     const before = this.#diskTerms.get(key);
     if (before !== undefined && term < before.term)
-      this.#report('S6', `the disk of ${member} goes back from term ${before.term} to ${term}`);
+      this.#report(
+        'S6',
+        `the term on the disk of ${member} decreased from ${before.term} to ${term}`,
+      );
     if (
       before !== undefined &&
       term === before.term &&
@@ -96,7 +99,7 @@ export class ElectionChecker implements Checker {
     ) {
       this.#report(
         'S6',
-        `the disk of ${member} changes its vote in term ${term} from ${before.votedFor} to ${votedFor === '' ? 'nobody' : votedFor}`,
+        `the vote on the disk of ${member} in term ${term} changed from ${before.votedFor} to ${votedFor === '' ? 'no candidate' : votedFor}`,
       );
     }
     this.#diskTerms.set(key, { term, votedFor });

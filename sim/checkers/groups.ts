@@ -92,14 +92,17 @@ export class GroupChecker implements Checker {
     const name = `module ${module} of ${runId}`;
     for (const [other, { group, begun, runId: otherId }] of runs)
       if (other !== number && group === run.group && begun)
-        this.#report('S41', `${name} is claimed while ${otherId} of group ${group} is under way`);
+        this.#report(
+          'S41',
+          `${name} was claimed while run ${otherId} of the same group ${group} was in progress`,
+        );
     for (const [fence, one] of told) {
       if (one.run === number || one.group !== run.group) continue;
       const records = this.#ledger.under(one.runId, fence);
       if (records.some(({ end }) => end === 'running'))
         this.#report(
           'S41',
-          `${name} is claimed while module ${one.module} of ${one.runId}, of the same group ${one.group}, has not stopped`,
+          `${name} was claimed while module ${one.module} of run ${one.runId} in the same group ${one.group} was still running`,
         );
       else told.delete(fence);
     }

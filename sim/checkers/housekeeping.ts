@@ -44,7 +44,7 @@ export class HousekeepingChecker implements Checker {
     if (blobs.harmed.has(cid) || isWrong(blobs, cid)) return;
     this.removed += 1;
     if (pinnedOn(blobs).has(cid))
-      this.#report('S32', `${node.name} removes ${cid}, which is pinned`);
+      this.#report('S32', `${node.name} deleted the pinned blob ${cid}`);
     // A cell does not know the runs of other cells, so this check applies only if there is one
     // cell.
     const before = this.#needed.get(node)?.get(cid);
@@ -53,7 +53,7 @@ export class HousekeepingChecker implements Checker {
       .get(cid)
       ?.find((each) => before.includes(each));
     if (run !== undefined)
-      this.#report('S32', `${node.name} removes ${cid}, which run ${run} needs`);
+      this.#report('S32', `${node.name} deleted the blob ${cid}, which run ${run} needs`);
   }
 
   /**
@@ -66,7 +66,7 @@ export class HousekeepingChecker implements Checker {
     const pinned = pinnedOn(blobs);
     for (const [cid, { usedAt }] of blobs.whole) {
       if (usedAt < since && !pinned.has(cid) && !young.has(cid))
-        this.#report('L11', `${name} still has ${cid}, which nobody has needed for long`);
+        this.#report('L11', `${name} still stores the blob ${cid}, which expired long ago`);
     }
   }
 

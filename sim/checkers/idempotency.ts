@@ -37,11 +37,14 @@ export class IdempotencyChecker implements Checker {
     if (run === undefined || (!run.isLegacy && nodeLevel < TABLES_LEVEL)) return;
     const module = `${run.requestKey} ${spec.name}`;
     const other = this.#moduleOfKey.get(key) ?? module;
-    if (other !== module) this.#report('S51', `${module} gets the idempotency key of ${other}`);
+    if (other !== module) this.#report('S51', `${module} got the same idempotency key as ${other}`);
     this.#moduleOfKey.set(key, module);
     if (run.isLegacy) {
       if (!key.startsWith(`${runId}/${spec.name}/`))
-        this.#report('S51', `${module} is from before the upgrade, and gets the new key ${key}`);
+        this.#report(
+          'S51',
+          `${module} was submitted before the upgrade but got the new-style idempotency key ${key}`,
+        );
       return;
     }
     // For a `foreach` over files the item is unknown here, and a different file is different work.
@@ -49,7 +52,7 @@ export class IdempotencyChecker implements Checker {
     const work = `${module} ${JSON.stringify(item?.value)}`;
     const before = this.#keyOfWork.get(work) ?? key;
     if (before !== key)
-      this.#report('S51', `${work} gets the idempotency key ${key} after ${before}`);
+      this.#report('S51', `the idempotency key of ${work} changed from ${before} to ${key}`);
     this.#keyOfWork.set(work, key);
   }
 }

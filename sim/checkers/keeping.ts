@@ -124,13 +124,13 @@ export class KeepingChecker implements Checker {
     if (imported === undefined ? log.lastIndex === 0 : !log.holds(imported.index, imported.term))
       this.#report(
         'S37',
-        `${node.name} removes its previous log before the new one is on its disk`,
+        `${node.name} deleted its previous log before the new log was on its disk`,
       );
   }
 
   dropping(node: NodeView): void {
     if (this.#merged.delete(node) && !this.#previous.has(node))
-      this.#report('S37', `${node.name} wipes its log before it has that of the merge target`);
+      this.#report('S37', `${node.name} deleted its log before it had the merge target's log`);
     const cell = this.#cells.get(node);
     const newest = cell === undefined ? undefined : this.#newest.get(cell);
     if (cell === undefined || newest === undefined) return;
@@ -153,7 +153,7 @@ export class KeepingChecker implements Checker {
     )
       this.#report(
         'S37',
-        `${node.name} drops its log, and no other disk has the run that was accepted at ${index}`,
+        `${node.name} deleted its log, and no other disk has the run accepted at index ${index}`,
       );
     this.#cells.delete(node);
   }

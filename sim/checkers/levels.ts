@@ -36,14 +36,20 @@ export class LevelChecker implements Checker {
     if (to.level > 0) return;
     const why = unreadable(channel, bytes);
     if (why !== undefined)
-      this.#report('S36', `${from.name} sends ${to.name}, which is older, ${why}`);
+      this.#report(
+        'S36',
+        `${from.name} sent ${why} to ${to.name}, whose older version cannot read it`,
+      );
   }
 
   applied({ node, cell, command, reply, first }: Applied): void {
     if (!first || command?.type !== 'level' || reply?.type !== 'ok') return;
     const { level } = command;
     if (level <= (this.#levels.get(cell) ?? 0))
-      this.#report('S36', `the level of cell ${cell.slice(0, 8)} does not rise to ${level}`);
+      this.#report(
+        'S36',
+        `the feature level of cell ${cell.slice(0, 8)} was set to ${level}, which is not an increase`,
+      );
     this.#levels.set(cell, level);
     const { voters, outgoing, standbys } = node.replica!.raft.config;
     for (const member of [...voters, ...outgoing, ...standbys]) {
@@ -51,7 +57,7 @@ export class LevelChecker implements Checker {
       if (older !== undefined && older.level < level)
         this.#report(
           'S36',
-          `the log may hold what ${older.name} cannot read, which is a member with level ${older.level}`,
+          `the cell's feature level was raised although member ${older.name} supports only level ${older.level}`,
         );
     }
   }
@@ -75,8 +81,8 @@ function unreadable(channel: Channel, bytes: Uint8Array): string | undefined {
     }
     case 'raft': {
       const envelope = decodeRaft(bytes);
-      if (!equal(encodeRaft(envelope), bytes)) return `a message of Raft`;
-      if (envelope.from.startsWith('/')) return 'a member without its node';
+      if (!equal(encodeRaft(envelope), bytes)) return 'a Raft message';
+      if (envelope.from.startsWith('/')) return 'a member ID without a node ID';
       if (envelope.message.type !== 'append') return undefined;
       for (const { kind, data } of envelope.message.entries) {
         if (kind !== 'command') continue;
@@ -104,7 +110,7 @@ function unreadable(channel: Channel, bytes: Uint8Array): string | undefined {
 function unknownWords(spec: RunSpec): string | undefined {
   return specAtLevel(spec, 0) === spec
     ? undefined
-    : `a specification with words that came later, ${spec.name}`;
+    : `the spec of ${spec.name} with newer pipeline keys`;
 }
 
 function equal(a: Uint8Array, b: Uint8Array): boolean {

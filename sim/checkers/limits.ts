@@ -83,7 +83,7 @@ export class LimitChecker implements Checker {
     if (value <= (this.highest.get(kind) ?? 0)) return;
     this.highest.set(kind, value);
     if (value > max)
-      this.#report('S26', `${node.name} holds ${value} ${kind}, at most ${max} are allowed`);
+      this.#report('S26', `${node.name} holds ${value} ${kind}, above the limit of ${max}`);
   }
 }
 

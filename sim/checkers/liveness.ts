@@ -89,7 +89,7 @@ export class LivenessChecker {
     const done = (): boolean => this.leader()?.replica?.mayPlan() === true;
     return (
       this.#cluster.runUntil(done, bound) ||
-      this.#fail('L1', `no leader that a majority answers after ${Math.round(bound)} ms`)
+      this.#fail('L1', `no leader with a quorum after ${Math.round(bound)} ms`)
     );
   }
 
@@ -140,7 +140,7 @@ export class LivenessChecker {
         (now === before && now?.replica?.raft.term === term) ||
         this.#fail(
           'L1',
-          `${before?.name} led term ${term} and lost its office within 10 election timeouts`,
+          `${before?.name} led term ${term} but lost leadership within 10 election timeouts`,
         ))
     );
   }
@@ -158,7 +158,10 @@ export class LivenessChecker {
     while (!done()) {
       const now = cluster.checkers.claims.results + this.#workload.answered;
       if (now === progress || cluster.kernel.now > deadline)
-        return this.#fail('L2', `nothing ended for ${STANDSTILL_MS} ms: ${this.pending()}`);
+        return this.#fail(
+          'L2',
+          `no module or request completed for ${STANDSTILL_MS} ms: ${this.pending()}`,
+        );
       progress = now;
       if (!cluster.runUntil(done, STANDSTILL_MS, 100) && cluster.violation !== undefined)
         return false;
@@ -174,9 +177,9 @@ export class LivenessChecker {
       this.#cluster.runUntil(() => busy().length === 0, IDLE_MS, 100) ||
       this.#fail(
         'L2',
-        `all runs have ended, but ${busy()
+        `all runs have ended, but modules are still running on ${busy()
           .map(({ name }) => name)
-          .join()} still execute modules`,
+          .join()}`,
       )
     );
   }
@@ -195,16 +198,16 @@ export class LivenessChecker {
     const within = (ms: number): number =>
       Math.max(0, start + this.#settleMs + this.#pace * ms - kernel.now);
     const describe = (): string =>
-      `${voters().map(nodeOfMember).join()} of which ${living()} are alive`;
+      `${voters().map(nodeOfMember).join()}, of which ${living()} are alive`;
     if (!this.#cluster.runUntil(() => living() >= wanted, within(VOTERS_RETURN_MS), 100))
       return this.#fail(
         'L4',
-        `${wanted} voters should be alive after ${VOTERS_RETURN_MS} ms, but the voters are ${describe()}`,
+        `expected ${wanted} live voters after ${VOTERS_RETURN_MS} ms, but the voters are ${describe()}`,
       );
     const done = (): boolean => living() >= wanted && living() === voters().length;
     return (
       this.#cluster.runUntil(done, within(DEAD_VOTER_MS), 100) ||
-      this.#fail('L4', `a dead voter is still one after ${DEAD_VOTER_MS} ms: ${describe()}`)
+      this.#fail('L4', `a dead node is still a voter after ${DEAD_VOTER_MS} ms: ${describe()}`)
     );
   }
 
@@ -235,7 +238,7 @@ export class LivenessChecker {
       this.#cluster.runUntil(done, 10_000, 10) ||
       this.#fail(
         'L6',
-        `replicas stand at ${this.#members()
+        `the replicas have applied different indexes: ${this.#members()
           .map((node) => `${node.name}=${node.replica?.appliedIndex}`)
           .join(' ')}`,
       )
@@ -254,7 +257,7 @@ export class LivenessChecker {
 
   #liveRuns(): string[] {
     const state = this.leader()?.replica?.state;
-    if (state === undefined) return ['unknown: nobody leads'];
+    if (state === undefined) return ['unknown (no leader)'];
     return [...state.runs.values()]
       .filter((run) => !isRunFinal(run.phase))
       .map((run) => run.shortId);
@@ -264,7 +267,7 @@ export class LivenessChecker {
   pending(): string {
     const leader = this.leader();
     const lines = [
-      `${this.#workload.open} requests without answer, live runs: ${this.#liveRuns().slice(0, 10).join() || 'none'}`,
+      `${this.#workload.open} unanswered requests, live runs: ${this.#liveRuns().slice(0, 10).join() || 'none'}`,
     ];
     lines.push(
       `leader ${leader?.name ?? 'none'}; ${this.#core.nodes.map((node) => this.#describe(node)).join('; ')}`,
@@ -282,7 +285,7 @@ export class LivenessChecker {
         awaitingCopies: new Set(),
         fetching: new Set(),
       };
-      return `${awaitingCopies.size > 0 ? `, ${awaitingCopies.size} have ended and wait for copies of their files` : ''}${fetching.size > 0 ? `, ${fetching.size} wait for their inputs` : ''}`;
+      return `${awaitingCopies.size > 0 ? `, ${awaitingCopies.size} waiting for output replication` : ''}${fetching.size > 0 ? `, ${fetching.size} waiting for inputs` : ''}`;
     };
     lines.push(
       `sessions ${[...state.sessions.values()].map((session) => `${session.name}(${session.claims.size} claims${waits(session.id)})`).join(' ')}`,

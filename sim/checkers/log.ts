@@ -37,7 +37,7 @@ export class LogChecker implements Checker {
     if (own !== history.prefixAt(index)) {
       this.#report(
         'S3',
-        `${node.name} leads term ${raft.term} with a log up to ${raft.lastIndex} that lacks entries committed before, up to ${index}`,
+        `${node.name} leads term ${raft.term}, but its log (up to index ${raft.lastIndex}) lacks entries committed up to index ${index}`,
       );
     }
   }

@@ -221,7 +221,7 @@ export class Logs {
       if (entry === undefined) {
         this.#report(
           'S2',
-          `${node.name} has no entry ${index} though its log goes from ${raft.snapshot.index} to ${last}`,
+          `${node.name} is missing entry ${index} although its log spans ${raft.snapshot.index} to ${last}`,
         );
         break;
       }
@@ -240,7 +240,7 @@ export class Logs {
     else if (known !== prefix)
       this.#report(
         'S2',
-        `${node.name} has another log up to entry ${entry.index} of term ${entry.term} than some node had`,
+        `the log of ${node.name} up to entry ${entry.index} of term ${entry.term} differs from another log with the same entry`,
       );
   }
 
@@ -252,7 +252,7 @@ export class Logs {
     if (commitIndex < track.commitIndex)
       this.#report(
         'S7',
-        `${node.name}: commit index goes back from ${track.commitIndex} to ${commitIndex}`,
+        `${node.name}: the commit index decreased from ${track.commitIndex} to ${commitIndex}`,
       );
     if (commitIndex > raft.lastIndex)
       this.#report(
@@ -264,7 +264,7 @@ export class Logs {
     if (raft.role === 'leader' && term !== undefined && term !== raft.term)
       this.#report(
         'S7',
-        `${node.name} leads term ${raft.term} and commits up to entry ${commitIndex} of term ${term} by counting`,
+        `${node.name} leads term ${raft.term} but committed entry ${commitIndex} of the older term ${term} by counting replicas`,
       );
     for (let index = history.commitIndex + 1; index <= commitIndex; index += 1) {
       const entry = track.entry(index);
@@ -286,7 +286,7 @@ export class Logs {
     if (own !== undefined && own !== history.prefixAt(upTo))
       this.#report(
         'S4',
-        `${node.name} committed another log up to ${upTo} than was committed before`,
+        `the log that ${node.name} committed up to index ${upTo} differs from the one committed earlier`,
       );
     track.commitIndex = commitIndex;
   }

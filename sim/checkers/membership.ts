@@ -79,7 +79,7 @@ export class MembershipChecker implements Checker, LogListener {
       if (track.entry(index)?.config !== undefined)
         this.#report(
           'S9',
-          `${node.name} has two configurations that are not committed, ${index} and ${entry.index}`,
+          `${node.name} has two uncommitted configurations, at indexes ${index} and ${entry.index}`,
         );
     }
     // S9: no configuration precedes the Noop of its term. This is checked only on the proposer,
@@ -104,7 +104,7 @@ export class MembershipChecker implements Checker, LogListener {
       return;
     this.#report(
       'S9',
-      `${node.name} appends configuration ${entry.index} before the Noop of term ${entry.term} is committed`,
+      `${node.name} appended configuration ${entry.index} before the Noop of term ${entry.term} was committed`,
     );
   }
 
@@ -124,7 +124,7 @@ export class MembershipChecker implements Checker, LogListener {
       if (held < wanted)
         this.#report(
           'S9',
-          `${node.name} makes ${member} a voter, whose disk holds ${held} entries, though ${wanted} were committed some time ago`,
+          `${node.name} promoted ${member} to voter although its disk holds only ${held} of the ${wanted} entries committed earlier`,
         );
     }
   }
@@ -154,12 +154,15 @@ export class MembershipChecker implements Checker, LogListener {
     if (config.outgoing.length > 0) return;
     // S9: a committed non-joint configuration has 1, 3 or 5 voters, including its proposer.
     if (!SIZES.includes(config.voters.length))
-      this.#report('S9', `configuration ${entry.index} has ${config.voters.length} voters`);
+      this.#report(
+        'S9',
+        `configuration ${entry.index} has ${config.voters.length} voters; expected 1, 3 or 5`,
+      );
     const proposer = this.#elections.leaderOf(history.cell, entry.term);
     if (proposer !== undefined && !config.voters.includes(proposer))
       this.#report(
         'S9',
-        `configuration ${entry.index} was proposed by ${proposer}, which is not in it`,
+        `configuration ${entry.index} was proposed by ${proposer}, which is not one of its voters`,
       );
     // S11: a removed member never returns.
     const removed = this.#removed.get(history.cell) ?? new Set();
@@ -167,11 +170,11 @@ export class MembershipChecker implements Checker, LogListener {
       if (removed.has(member))
         this.#report(
           'S11',
-          `configuration ${entry.index} brings ${member} back, which was removed`,
+          `configuration ${entry.index} contains ${member}, which was removed earlier`,
         );
     for (const member of removed)
       if (!config.removed.includes(member))
-        this.#report('S11', `configuration ${entry.index} forgets that ${member} was removed`);
+        this.#report('S11', `configuration ${entry.index} no longer lists ${member} as removed`);
     this.#removed.set(history.cell, new Set([...removed, ...config.removed]));
   }
 
@@ -207,7 +210,7 @@ export class MembershipChecker implements Checker, LogListener {
     if (replica.raft.term < before.term)
       this.#report(
         'S11',
-        `${replica.self} returns in term ${replica.raft.term} and had synced term ${before.term}`,
+        `${replica.self} restarted in term ${replica.raft.term} although it had synced term ${before.term}`,
       );
     const { lastIndex } = replica.raft;
     const lastTerm = replica.raft.entry(lastIndex)?.term ?? replica.raft.snapshot.term;
@@ -218,7 +221,7 @@ export class MembershipChecker implements Checker, LogListener {
     ) {
       this.#report(
         'S11',
-        `${replica.self} returns with a log up to ${lastIndex} of term ${lastTerm} and had synced ${before.lastIndex} of term ${before.lastTerm}`,
+        `${replica.self} restarted with a log up to entry ${lastIndex} of term ${lastTerm} although it had synced entry ${before.lastIndex} of term ${before.lastTerm}`,
       );
     }
   }

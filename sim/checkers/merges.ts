@@ -73,16 +73,22 @@ export class MergeChecker implements Checker {
       if (other === run) continue;
       if (other.requestKey === run.requestKey) {
         if (other.phase === 'succeeded')
-          this.#report('S50', `${run.runId} continues, though its duplicate has succeeded`);
+          this.#report('S50', `run ${run.runId} continued although its duplicate had succeeded`);
         continue;
       }
       if (group === undefined || other.spec.concurrency?.group.toLowerCase() !== group) continue;
       if (other.startedAt === 0 || countOf(other, 'succeeded') === 0) continue;
       const isLive = !isRunFinal(other.phase) && cancelledFor(other) === undefined;
       if (isOlder(state, run, other))
-        this.#report('S49', `${run.runId} continues after the newer ${other.runId} of its group`);
+        this.#report(
+          'S49',
+          `run ${run.runId} continued after the newer run ${other.runId} of its group had made progress`,
+        );
       else if (isLive && run.startedAt === state.now)
-        this.#report('S49', `${run.runId} starts in the middle of ${other.runId} of its group`);
+        this.#report(
+          'S49',
+          `run ${run.runId} started while run ${other.runId} of its group was in progress`,
+        );
     }
   }
 
@@ -92,7 +98,7 @@ export class MergeChecker implements Checker {
       const run = findRun(state, runId);
       if (run?.requestKey !== requestKey) continue;
       if (hasSucceeded && run.phase !== 'succeeded')
-        this.#report('S48', `${runId} had succeeded, and is ${run.phase} now`);
+        this.#report('S48', `run ${runId} had succeeded but is now ${run.phase}`);
       const byName = new Map(run.modules.map((module) => [moduleName(module), module]));
       for (const [name, items] of modules) {
         const template = byName.get(name.replace(/\[\d+\]$/, ''))!;
@@ -101,7 +107,7 @@ export class MergeChecker implements Checker {
         const { count = items } = run.expansions.get(template.index) ?? {};
         const wasRemade = generation > 1 || this.#remade.has(`${requestKey} ${name}`);
         if (phase !== 'succeeded' && count === items && !wasRemade)
-          this.#report('S48', `${name} of ${runId} had succeeded, and is ${phase} now`);
+          this.#report('S48', `${name} of run ${runId} had succeeded but is now ${phase}`);
       }
     }
   }

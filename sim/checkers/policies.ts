@@ -89,7 +89,7 @@ export class PolicyChecker implements Checker {
     const names = before.map(({ name, runId, node }) => `${name} of ${runId} on ${node}`);
     this.#report(
       'S28',
-      `${execution.name} of ${execution.runId} executes on ${execution.node} under limit ${key} of ${max}, while ${names.join(', ')} still hold it`,
+      `${execution.name} of ${execution.runId} is running on ${execution.node} although limit ${key} (max ${max}) is held by ${names.join(', ')}`,
     );
   }
 
@@ -200,11 +200,11 @@ export class PolicyChecker implements Checker {
     }
     run.hedged.set(module, fence);
     if (before === fence) return;
-    const name = `a second copy of module ${module} of ${runId}`;
+    const name = `a hedge of module ${module} of ${runId}`;
     if (cell.queuePaused || run.paused)
       this.#report(
         'S29',
-        `${name} is claimed while ${run.paused ? 'its run' : 'the queue'} is paused`,
+        `${name} was claimed while ${run.paused ? 'its run' : 'the queue'} was paused`,
       );
     // The module's first execution also counts.
     const claimed = othersOf(run, module) + 1;
@@ -212,7 +212,7 @@ export class PolicyChecker implements Checker {
     if (parallelMax > 0 && claimed >= parallelMax)
       this.#report(
         'S30',
-        `${name} is claimed while ${claimed} others of its run are, which allows ${parallelMax}`,
+        `${name} was claimed while its run already had ${claimed} claims and a max-parallel of ${parallelMax}`,
       );
     this.#ofItems(run, module, name, 1);
   }
@@ -231,21 +231,21 @@ export class PolicyChecker implements Checker {
     if (beside >= max)
       this.#report(
         'S30',
-        `${name} is claimed while ${beside} others of its list are, which allows ${max}`,
+        `${name} was claimed while its foreach list already had ${beside} claims and a max-parallel of ${max}`,
       );
   }
 
   #claimed(cell: FollowedCell, run: FollowedRun, spec: RunSpec, event: ModuleEvent): void {
     const name = `module ${event.module} of ${event.runId}`;
     this.judged += 1;
-    if (cell.queuePaused) this.#report('S29', `${name} is claimed while the queue is paused`);
-    if (run.paused) this.#report('S29', `${name} is claimed while its run is paused`);
+    if (cell.queuePaused) this.#report('S29', `${name} was claimed while the queue was paused`);
+    if (run.paused) this.#report('S29', `${name} was claimed while its run was paused`);
     const { parallelMax = 0, barrier = 'none' } = spec.policy ?? {};
     const claimed = othersOf(run, event.module);
     if (parallelMax > 0 && claimed >= parallelMax)
       this.#report(
         'S30',
-        `${name} is claimed while ${claimed} others of its run are, which allows ${parallelMax}`,
+        `${name} was claimed while its run already had ${claimed} claims and a max-parallel of ${parallelMax}`,
       );
     this.#ofItems(run, event.module, name, 0);
     if (barrier === 'none') return;
@@ -257,7 +257,7 @@ export class PolicyChecker implements Checker {
     if (open.length > 0)
       this.#report(
         'S31',
-        `${name} of wave ${own} is claimed though ${open.join()} of earlier waves have not ended`,
+        `${name} in wave ${own} was claimed before modules ${open.join()} of earlier waves had ended`,
       );
   }
 
@@ -271,7 +271,7 @@ export class PolicyChecker implements Checker {
       if (holders.size >= max)
         this.#report(
           'S28',
-          `module ${event.module} of ${event.runId} is claimed under limit ${key} of ${max}, which ${[...holders].join(', ')} hold`,
+          `module ${event.module} of ${event.runId} was claimed although limit ${key} (max ${max}) is held by ${[...holders].join(', ')}`,
         );
       cell.holders.set(key, holders.add(nameOf(event)));
     }

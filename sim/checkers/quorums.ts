@@ -151,7 +151,7 @@ function disjoint(a: Config, b: Config): string {
   for (const maskA of masksA) {
     for (const maskB of masksB)
       if ((maskA & maskB) === 0)
-        return `quorum ${names(maskA)} does not meet quorum ${names(maskB)}`;
+        return `quorum ${names(maskA)} does not intersect quorum ${names(maskB)}`;
   }
   return '';
 }

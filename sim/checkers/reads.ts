@@ -37,7 +37,7 @@ export class ReadChecker implements Checker {
     if (index < committed)
       this.#report(
         'S23',
-        `${node.name} confirms a read at entry ${index}, though ${committed} entries were committed before it was asked for`,
+        `${node.name} confirmed a read at index ${index} although ${committed} entries were committed before the read was requested`,
       );
   }
 }

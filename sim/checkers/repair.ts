@@ -37,7 +37,7 @@ export function demandRepair(cluster: Cluster, core: Pick<Core, 'nodes' | 'broke
     const state = cluster.leader(alive)?.replica?.state;
     // Repair begins when all members are upgraded, and some seeds end with older ones.
     if (state !== undefined && state.level < INVENTORY_LEVEL) return true;
-    problem = state === undefined ? 'nobody leads' : singleCopyIn(state, core.nodes, alive);
+    problem = state === undefined ? 'there is no leader' : singleCopyIn(state, core.nodes, alive);
     return problem === '';
   };
   if (!cluster.runUntil(isRepaired, REPAIRED_MS, STEP_MS) && cluster.violation === undefined)

@@ -23,7 +23,7 @@ export class RequestChecker implements Checker {
     if (before !== undefined && before !== reply.runId)
       this.#report(
         'S21',
-        `request ${command.requestKey} made run ${reply.runId} after it had made ${before}`,
+        `request ${command.requestKey} created run ${reply.runId} after it had already created run ${before}`,
       );
     // A cell also knows the request keys of cells that it imported or succeeded.
     const { former, homes } = node.replica?.state.kin ?? {};
@@ -32,7 +32,7 @@ export class RequestChecker implements Checker {
     if (!isFromElsewhere && reply.duplicate !== (before !== undefined))
       this.#report(
         'S21',
-        `request ${command.requestKey} is called ${reply.duplicate ? 'a duplicate and is none' : 'new and is a duplicate'}`,
+        `request ${command.requestKey} was reported as ${reply.duplicate ? 'a duplicate but is new' : 'new but is a duplicate'}`,
       );
     this.#runs.set(key, reply.runId);
   }
@@ -61,7 +61,7 @@ export class RequestChecker implements Checker {
     if (before !== undefined && before !== runId && cellOf(before) === cellOf(runId))
       this.#report(
         'S21',
-        `a client was told run ${runId} for request ${requestKey}, and ${before} before`,
+        `a client received run ${runId} for request ${requestKey} after it had received run ${before}`,
       );
     this.promised.set(requestKey, runId);
   }
@@ -80,7 +80,7 @@ export class RequestChecker implements Checker {
       for (const [key, runId] of lost)
         this.#report(
           'S21',
-          `${name} does not know run ${runId}, which a client was told for request ${key}`,
+          `${name} is missing run ${runId}, which was acknowledged to a client for request ${key}`,
         );
     }
   }

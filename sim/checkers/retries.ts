@@ -59,7 +59,7 @@ export class RetryChecker implements Checker {
           continue;
         this.#report(
           'S38',
-          `module ${index} of run ${run} goes to ${chosen.name} again, where it did not succeed, while ${other.name} is idle`,
+          `module ${index} of run ${run} is retried on ${chosen.name}, where it already failed, although ${other.name} is idle`,
         );
         return;
       }

@@ -41,14 +41,20 @@ export function reunite(cluster: Cluster, workload: Workload): number {
     cluster.leader()?.replica?.state.kin.rivals.size === 0 &&
     nodes.every(({ runtime }) => runtime?.hearsMajority === true && !runtime.host.busy);
   if (!cluster.runUntil(isOne, ONE_CELL_MS, 100)) {
-    cluster.report('L12', `no single cell after ${ONE_CELL_MS} ms: ${describe(cluster)}`);
+    cluster.report(
+      'L12',
+      `the nodes did not form one cell within ${ONE_CELL_MS} ms: ${describe(cluster)}`,
+    );
     return kernel.now - start;
   }
   const { cell, state: merged } = cluster.leader()!.replica!;
   cluster.checkers.tables.finish(merged);
   new LivenessChecker(cluster, { cell, nodes, broken: new Map() }, workload).check();
   if (!cluster.runUntil(() => workload.waiting().length === 0, TOLD_MS, 100))
-    cluster.report('L2', `nobody tells the end to who waits: ${workload.waiting().join(', ')}`);
+    cluster.report(
+      'L2',
+      `clients are still waiting for the end of these runs: ${workload.waiting().join(', ')}`,
+    );
   const state = cluster.leader()?.replica?.state;
   if (cluster.violation === undefined && state !== undefined) {
     cluster.checkers.states.compareAll(nodes);
@@ -64,18 +70,24 @@ function lookForRuns(cluster: Cluster, state: CellState, workload: Workload): vo
   for (const [key, runId] of cluster.checkers.requests.promised) {
     const run = findRun(state, runId);
     if (run?.requestKey === key) continue;
-    const found = run === undefined ? 'no run' : `that of request ${run.requestKey}`;
-    cluster.report('S44', `a client was told ${runId} for request ${key}, which is ${found} now`);
+    const found = run === undefined ? 'missing' : `the run of request ${run.requestKey}`;
+    cluster.report('S44', `run ${runId} was acknowledged for request ${key} but is now ${found}`);
   }
   const ids = new Set<string>();
   const unwanted = new Set([...workload.unwanted].map((runId) => findRun(state, runId)));
   for (const run of state.runs.values()) {
-    if (ids.has(run.runId)) cluster.report('S44', `run ${run.runId} is there twice`);
+    if (ids.has(run.runId)) cluster.report('S44', `run ${run.runId} exists twice`);
     ids.add(run.runId);
     if (isCancelledByClient(run) && !unwanted.has(run))
-      cluster.report('S44', `run ${run.runId} was cancelled in the place of another one`);
+      cluster.report(
+        'S44',
+        `run ${run.runId} was cancelled by a request that was meant for another run`,
+      );
     if (gaveWayToItself(state, run))
-      cluster.report('S44', `all runs of request ${run.requestKey} were cancelled for each other`);
+      cluster.report(
+        'S44',
+        `all runs of request ${run.requestKey} were cancelled as duplicates of each other`,
+      );
   }
 }
 
@@ -101,7 +113,7 @@ function describe({ nodes }: Cluster): string {
   return nodes
     .map(({ name, runtime, replica }) => {
       const rivals = [...(replica?.state.kin.rivals.values() ?? [])].map(
-        ({ cell, absent }) => `, waits for ${cell.slice(0, 8)} (${absent.join()})`,
+        ({ cell, absent }) => `, waiting for ${cell.slice(0, 8)} (${absent.join()})`,
       );
       return `${name} ${runtime?.phase} of ${runtime?.cell.slice(0, 8)}${rivals.join('')}`;
     })

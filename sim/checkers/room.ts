@@ -35,7 +35,7 @@ export class RoomChecker implements Checker {
     if (milliCpu !== milliCpuUsed || memory !== memoryUsed)
       this.#report(
         'S33',
-        `${name} has ${milliCpuUsed} thousandths of a slot and ${memoryUsed} bytes reserved, and its claims hold ${milliCpu} and ${memory}`,
+        `${name} has ${milliCpuUsed} millicpu and ${memoryUsed} bytes reserved, but its claims total ${milliCpu} millicpu and ${memory} bytes`,
       );
   }
 }

@@ -49,7 +49,7 @@ export class StabilityChecker implements Checker, LogListener {
     if (raft.term > before)
       this.#report(
         watch.invariant,
-        `${node.name} moves from term ${before} to ${raft.term}, though ${watch.why}`,
+        `${node.name} moved from term ${before} to term ${raft.term} although ${watch.why}`,
       );
   }
 
@@ -57,7 +57,7 @@ export class StabilityChecker implements Checker, LogListener {
     if (this.#watch?.invariant === 'L8' && entry.kind === 'config')
       this.#report(
         'L8',
-        `${node.name} appends configuration ${entry.index}, though ${this.#watch.why}`,
+        `${node.name} appended configuration ${entry.index} although ${this.#watch.why}`,
       );
   }
 }

@@ -48,7 +48,7 @@ export class SyncChecker implements Checker, LogListener {
       if (2 * holders.length <= voters.length) {
         this.#report(
           'S5',
-          `${node.name} counts entry ${entry.index} of term ${entry.term} as committed, but only ${holders.length} of ${voters.length} voters hold it on disk`,
+          `${node.name} committed entry ${entry.index} of term ${entry.term}, but only ${holders.length} of ${voters.length} voters have it on disk`,
         );
       }
     }
@@ -79,7 +79,7 @@ export class SyncChecker implements Checker, LogListener {
     if (message.term > term)
       this.#report(
         'S8',
-        `${node.name} answers ${to} in term ${message.term}, but its disk knows term ${term}`,
+        `${node.name} replied to ${to} in term ${message.term}, but its disk has only term ${term}`,
       );
     // A later term on disk means that this reply was durable earlier and the node has since moved
     // on.
@@ -88,7 +88,7 @@ export class SyncChecker implements Checker, LogListener {
     if (message.type === 'voteReply' && message.granted && votedFor !== to)
       this.#report(
         'S8',
-        `${node.name} grants ${to} its vote in term ${term}, but its disk says ${votedFor === '' ? 'nobody' : votedFor}`,
+        `${node.name} voted for ${to} in term ${term}, but the vote on its disk is for ${votedFor === '' ? 'no candidate' : votedFor}`,
       );
     // Rule 10 in docs/internals/raft.md: the acknowledged entries must match the leader's own log.
     if (message.type === 'appendReply' && message.ok)
@@ -97,7 +97,7 @@ export class SyncChecker implements Checker, LogListener {
     if (message.type === 'appendReply' && message.ok && message.index > synced.lastIndex) {
       this.#report(
         'S8',
-        `${node.name} (${from}) acknowledges the log up to ${message.index}, but its disk ends at ${synced.lastIndex}`,
+        `${node.name} (${from}) acknowledged the log up to index ${message.index}, but its disk ends at ${synced.lastIndex}`,
       );
     }
   }
@@ -118,7 +118,7 @@ export class SyncChecker implements Checker, LogListener {
     if (differs || index > leader.raft.lastIndex)
       this.#report(
         'S8',
-        `${node.name} acknowledges the log up to ${index} to ${to}, whose log has something else there`,
+        `${node.name} acknowledged the log up to index ${index} to ${to}, whose log has a different entry there`,
       );
   }
 
@@ -136,7 +136,7 @@ export class SyncChecker implements Checker, LogListener {
     if (before > 0 && !has(before))
       this.#report(
         'S5',
-        `the disk of ${member} had all committed entries up to ${before} and now has not (it ends at ${disk.lastIndex})`,
+        `the disk of ${member} has lost committed entries: it had all up to index ${before} and now ends at ${disk.lastIndex}`,
       );
     // Ignore a tail that will be truncated. It is either an uncommitted tail that conflicts with
     // the committed log, or one that a short-lived leader already truncated in memory. In the
@@ -167,7 +167,7 @@ export class SyncChecker implements Checker, LogListener {
     if (committed?.entry.term !== term)
       this.#report(
         'S8',
-        `${node.name} tells a client that entry ${index} of term ${term} is recorded, but it is not committed`,
+        `${node.name} acknowledged entry ${index} of term ${term} to a client before it was committed`,
       );
   }
 }

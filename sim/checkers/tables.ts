@@ -112,10 +112,16 @@ export class TableChecker implements Checker {
       if (isOn === undefined || this.#unknown.has(target)) continue;
       const pauses = this.#pausesOf(target).map(({ id }) => id);
       if (isOn && pauses.every((id) => this.#ended.has(id) && !this.#doubled.has(id)))
-        this.#report('S47', `${target} is paused, though each pause was followed by a resume`);
+        this.#report(
+          'S47',
+          `${target} is still paused although every pause was followed by a resume`,
+        );
       const lost = pauses.find((id) => !this.#mayHaveEnded.has(id));
       if (!isOn && lost !== undefined && !this.#departed.has(target))
-        this.#report('S47', `${target} is not paused, though no resume knew of ${lost}`);
+        this.#report(
+          'S47',
+          `${target} is not paused although no resume came after the pause ${lost}`,
+        );
     }
   }
 }

@@ -85,7 +85,7 @@ export class TimingChecker implements Checker {
     if (tookMs > demand.boundMs)
       this.#report(
         'T1',
-        `${demand.what}: ${demand.kind === 'claim' ? 'the next claim' : 'the next leader'} after ${Math.round(tookMs)} ms, at most ${Math.round(demand.boundMs)} ms are allowed`,
+        `${demand.what}: ${demand.kind === 'claim' ? 'the next claim' : 'the election of the next leader'} took ${Math.round(tookMs)} ms, above the limit of ${Math.round(demand.boundMs)} ms`,
       );
   }
 }

@@ -22,7 +22,7 @@ export class WriteChecker implements Checker {
     else if (events.length > 0 || before !== now)
       this.#report(
         'S46',
-        `a resent ${command!.type} is applied again: ${events.length} events, reply ${now} after ${before}`,
+        `a resent ${command!.type} was applied twice: it caused ${events.length} events and the reply ${now} instead of ${before}`,
       );
   }
 }

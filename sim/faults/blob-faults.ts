@@ -25,13 +25,15 @@ export class BlobFaults {
         name: 'blobsRotten',
         everyMs: mix.blobRottenEveryMs,
         inject: () =>
-          this.#change('a bit changes in', (node, cid, offset) => node.blobs.flip(cid, offset)),
+          this.#change('a bit flips in', (node, cid, offset) => node.blobs.flip(cid, offset)),
       },
       {
         name: 'blobsWritten',
         everyMs: mix.blobWrittenEveryMs,
         inject: () =>
-          this.#change('somebody writes to', (node, cid, offset) => node.blobs.write(cid, offset)),
+          this.#change('another program writes to', (node, cid, offset) =>
+            node.blobs.write(cid, offset),
+          ),
       },
     ];
   }
@@ -48,7 +50,7 @@ export class BlobFaults {
     const node = this.#holder();
     if (node === undefined) return 'nothing';
     const cid = random.pick([...node.blobs.whole.keys()]);
-    cluster.line(node.name, `somebody removes ${cid} from its disk`);
+    cluster.line(node.name, `another program deletes ${cid} from its disk`);
     node.blobs.lose(cid);
     return true;
   }
@@ -88,7 +90,7 @@ export class BlobFaults {
     if (node.state !== 'up' || incarnation === undefined) return 'nothing';
     const cid = random.pick([...node.blobs.whole.keys()]);
     if (incarnation.runtime.blobs.get(cid) === undefined) return 'nothing';
-    cluster.line(node.name, `is told to pin ${cid}`);
+    cluster.line(node.name, `is asked to pin ${cid}`);
     incarnation.process.run(() => incarnation.runtime.blobs.pin(cid, true, () => undefined));
     return true;
   }
@@ -115,7 +117,7 @@ export class BlobFaults {
     const free = cluster.nodes.filter(({ blobs }) => blobs.bytesMax === Infinity);
     if (free.length === 0) return 'nothing';
     const node = random.pick(free);
-    cluster.line(node.name, 'has no room for more blobs');
+    cluster.line(node.name, 'has no disk space for more blobs');
     node.blobs.bytesMax = node.blobs.bytes;
     this.#bench.after(random.exponential(mix.blobsFullMeanMs), () => {
       node.blobs.bytesMax = Infinity;

@@ -159,7 +159,7 @@ export class CellFaults {
     });
     if (words.length === 0) return 'nothing';
     const { asked, node } = random.pick(words);
-    cluster.line(asked.name, `is told that ${node.name} is off`);
+    cluster.line(asked.name, `an operator confirms that ${node.name} is off`);
     cluster.checkers.apart.vouchedFor(node);
     const { process, runtime } = asked.incarnation!;
     process.run(() =>
@@ -179,7 +179,7 @@ export class CellFaults {
       );
     if (waiting.length === 0) return 'nothing';
     const node = random.pick(waiting);
-    cluster.line(node.name, 'is told to go on with all runs');
+    cluster.line(node.name, 'an operator runs `skein cluster recover`');
     const { process, runtime } = node.incarnation!;
     process.run(() => runtime.recoverCluster(() => undefined));
     return true;

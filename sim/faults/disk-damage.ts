@@ -74,7 +74,7 @@ export class DiskDamage {
     if (what === 'hidden')
       cluster.report(
         'S5',
-        `${node.name}: a flipped bit in ${file} at ${offset} changes what is read from the disk, and nothing notices`,
+        `${node.name}: a flipped bit in ${file} at offset ${offset} changed the recovered data without being detected`,
       );
     if (what === 'noticed') cluster.diskLost(node);
     return this.#later(node, true);

@@ -72,7 +72,7 @@ export class DiskFaults {
     const node = this.#pick();
     if (node === undefined) return 'nothing';
     let freeBytes = random.int(0, LAST_BYTES_MAX);
-    this.#line(node, `is full but for ${freeBytes} bytes`);
+    this.#line(node, `is full except for ${freeBytes} bytes`);
     const ms = random.exponential(mix.diskFullMeanMs);
     this.#during(node, ms, ({ name, grows }) => {
       if (grows === 0) return undefined;
@@ -97,7 +97,7 @@ export class DiskFaults {
     this.#bench.after(ms, () => {
       if (node.diskFault !== fault) return;
       node.diskFault = undefined;
-      this.#line(node, 'is well again');
+      this.#line(node, 'recovers');
     });
   }
 

@@ -139,10 +139,10 @@ export class MachineFaults {
     const node = random.pick(cluster.nodes);
     if (node.lacksSomething) return 'nothing';
     node.lacksSomething = true;
-    cluster.line(node.name, 'lacks something: modules fail there');
+    cluster.line(node.name, 'loses a prerequisite, so all modules fail on it');
     this.#bench.after(random.exponential(mix.lackMeanMs), () => {
       node.lacksSomething = false;
-      cluster.line(node.name, 'ends: lacks nothing any more');
+      cluster.line(node.name, 'regains the missing prerequisite');
     });
     return true;
   }

@@ -48,7 +48,7 @@ export class MembershipFaults {
     if (ready.length === 0) return 'nothing';
     const node = random.pick(ready);
     const install = (): void => {
-      cluster.line(node.name, 'gets this version');
+      cluster.line(node.name, 'is upgraded to the current version');
       node.level = LEVEL;
       this.#bench.after(random.exponential(mix.downMeanMs), () => {
         if (node.state === 'down') cluster.bootNode(node);
@@ -69,7 +69,7 @@ export class MembershipFaults {
     const { cluster } = this.#bench;
     const node = cluster.nodes.find(({ boot }) => boot === 0);
     if (node === undefined) return true;
-    cluster.line(node.name, 'is new here');
+    cluster.line(node.name, 'joins as a new node');
     cluster.bootNode(node);
     return true;
   }

@@ -20,7 +20,7 @@ export function startResending(bench: FaultBench): void {
     if (leader === undefined) return;
     bench.count('resent');
     bench.count(`resent-${command.type}`);
-    cluster.line(leader.name, `is sent a ${command.type} command again`);
+    cluster.line(leader.name, `receives a ${command.type} command again`);
     leader.incarnation?.process.run(() => leader.replica?.propose(command));
   };
   cluster.checkers.watch({

@@ -1,7 +1,7 @@
 /**
  * Checks S23 on a client history: each run is linearizable, and stale reads never go backwards
  * within a session. Runs are checked separately, since a history is linearizable exactly when each
- * of its objects is (Herlihy & Wing).
+ * of its objects is linearizable (Herlihy & Wing).
  */
 import {
   describeOperation,
@@ -157,8 +157,8 @@ function explain(
   return [
     `${name}: not linearizable. This operation cannot be placed:`,
     `    ${describeOperation(operations[blocked]!)}`,
-    `  after the longest order that is possible without it${left > 0 ? ` (its last ${shown.length} of ${prefix.length})` : ''}, which leaves: ${state}`,
+    `  after the longest valid order without it${left > 0 ? ` (showing the last ${shown.length} of ${prefix.length})` : ''}, which ends in the state: ${state}`,
     ...(shown.length > 0 ? shown : ['    nothing']),
-    ...(around.length > 0 ? ['  not placed either:', ...around.slice(0, SHOWN_MAX)] : []),
+    ...(around.length > 0 ? ['  other unplaced operations:', ...around.slice(0, SHOWN_MAX)] : []),
   ].join('\n');
 }

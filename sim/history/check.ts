@@ -8,10 +8,14 @@ import { checkHistory, type HistoryVerdict } from './check-history.ts';
 import { mergeHistories, type HistoryEvent } from './events.ts';
 import { parseHistory } from './parse.ts';
 
-const USAGE = `node sim/history/check.ts FILE...
+const USAGE = `Check that recorded client histories are linearizable (invariant S23).
 
-  Checks histories of clients (JSON lines, sim/history/events.ts) against the sequential specification, S23.
-  exit codes: 0 nothing found, 2 usage or unreadable history, 12 violation, 13 not decided within a minute`;
+Usage: node sim/history/check.ts FILE...
+
+Each file holds JSON lines in the format described in sim/history/events.ts.
+
+Exit codes: 0 no violation, 2 invalid arguments or unreadable history, 12 violation,
+            13 not decided within a minute`;
 
 const EXIT_USAGE = 2;
 const EXIT_CORRECTNESS = 12;
@@ -24,7 +28,7 @@ function summary({ verdict, operations, unknownOutcomes, runs, visited }: Histor
   const word = { ok: 'linearizable', violation: 'VIOLATION of S23', unknown: 'not decided' }[
     verdict
   ];
-  return `${word}: ${operations} operations (${unknownOutcomes} with unknown outcome) on ${runs} runs, ${visited} configurations looked at`;
+  return `${word}: ${operations} operations (${unknownOutcomes} with unknown outcome) on ${runs} runs, ${visited} configurations visited`;
 }
 
 function read(file: string): HistoryEvent[] {
@@ -46,7 +50,7 @@ function main(files: readonly string[]): number {
     const deadline = performance.now() + WALL_MS_MAX;
     const events = mergeHistories(files.map(read));
     if (events.length === 0)
-      throw new Error(`${files.join(', ')}: no operations, so nothing to check`);
+      throw new Error(`${files.join(', ')}: the history contains no operations`);
     verdict = checkHistory(events, {
       visitedMax: VISITED_MAX,
       expired: () => performance.now() > deadline,

@@ -85,7 +85,7 @@ export function operationsOf(events: readonly HistoryEvent[]): ClientOperation[]
     const wrong = (what: string): SyntaxError =>
       new SyntaxError(`event ${position + 1}: operation ${op} of ${client} ${what}`);
     if (one.event === 'invoke') {
-      if (before !== undefined) throw wrong('begins twice');
+      if (before !== undefined) throw wrong('starts twice');
       begun.set(id, {
         client,
         op,
@@ -96,7 +96,7 @@ export function operationsOf(events: readonly HistoryEvent[]): ClientOperation[]
       });
       continue;
     }
-    if (before === undefined) throw wrong('ends without having begun');
+    if (before === undefined) throw wrong('ends without starting');
     if (ended.has(id)) throw wrong('ends twice');
     ended.add(id);
     if (one.event === 'return')

@@ -19,7 +19,7 @@ export function parseHistory(text: string): HistoryEvent[] {
     const [issue] = result.error?.issues ?? [];
     if (!result.success)
       throw problem(
-        `no event of a history (${issue?.path.join('.') || 'it'}: ${issue?.message ?? 'invalid'})`,
+        `not a history event (${issue?.path.join('.') || 'event'}: ${issue?.message ?? 'invalid'})`,
       );
     events.push(result.data);
   }

@@ -133,7 +133,7 @@ export class SimClient {
     // Each cell has its own order of operations, and once a merge starts two cells answer for one
     // run. Replies from the other cell therefore count as unknown.
     const returned = (reply: Reply): void =>
-      isForeign(runtime, call) ? pending.lost('told by another cell') : pending.returned(reply);
+      isForeign(runtime, call) ? pending.lost('answered by another cell') : pending.returned(reply);
     process.run(() => ask(runtime, { ...pending, returned }));
     return true;
   }

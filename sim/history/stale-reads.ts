@@ -31,7 +31,7 @@ export function staleReadProblems(operations: readonly ClientOperation[]): strin
         furthest = further(furthest, ended[done]!);
       if (furthest === undefined || isForward(furthest.seen, read.seen)) continue;
       problems.push(
-        `a stale read goes back: ${describeOperation(read.operation)}, after ${describeOperation(furthest.operation)}`,
+        `a stale read went backwards: ${describeOperation(read.operation)}, after ${describeOperation(furthest.operation)}`,
       );
     }
   }

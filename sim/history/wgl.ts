@@ -139,7 +139,7 @@ class Search<State, Input, Output> {
     for (const [i, { invokedAt, outcome }] of this.#operations.entries()) {
       if (outcome !== undefined && outcome.returnedAt < invokedAt)
         throw new RangeError(
-          `operation ${i} returns at ${outcome.returnedAt}, before it begins at ${invokedAt}`,
+          `operation ${i} returns at ${outcome.returnedAt}, before it starts at ${invokedAt}`,
         );
       entries.push({ entry: 2 * i, time: invokedAt });
       if (outcome === undefined) continue;

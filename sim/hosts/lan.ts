@@ -46,7 +46,7 @@ process.on('exit', () => {
 /** @throws Error if this machine cannot create namespaces. Call `lanProblem` to check first. */
 export function makeLan(size: number): Lan {
   if (size < 1 || size > HOSTS_MAX)
-    throw new RangeError(`a LAN has 1 to ${HOSTS_MAX} hosts, not ${size}`);
+    throw new RangeError(`a LAN must have 1 to ${HOSTS_MAX} hosts, not ${size}`);
   removeAbandoned();
   made += 1;
   const lan = new Lan(`${ownPrefix()}-${made}`, size);
@@ -68,7 +68,7 @@ export function lanProblem(): string | false {
     ['nft', '-v'],
     ['nsenter', '--version'],
   ] as const) {
-    if (attempt(command, [option]).code !== 0) return `there is no program ${command}`;
+    if (attempt(command, [option]).code !== 0) return `the program ${command} is not installed`;
   }
   try {
     const lan = makeLan(1);

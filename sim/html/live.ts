@@ -21,6 +21,6 @@ function read(form: RegExp): string {
     const file = path.join(built, `${names.find((name) => form.test(name)) ?? ''}.gz`);
     return gunzipSync(readFileSync(file)).toString();
   } catch (error) {
-    throw new Error('--live: the page is not built yet: npm run build', { cause: error });
+    throw new Error('--live: the web UI is not built; run `npm run build` first', { cause: error });
   }
 }

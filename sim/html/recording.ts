@@ -101,7 +101,7 @@ export class Recording {
     const cuts: string[] = [];
     if (fromMs > this.#beganAt)
       cuts.push(
-        `This page begins at ${(fromMs / 1000).toFixed(1)} s: what came before was left out to keep it small. A run with fewer --minutes shows its beginning.`,
+        `This report starts at ${(fromMs / 1000).toFixed(1)} s; earlier events were omitted to keep it small. Use fewer --minutes to see the beginning.`,
       );
     const { runs, runChanges, moduleChanges, executions, cut } = this.#work.since(fromMs);
     if (cut !== '') cuts.push(cut);

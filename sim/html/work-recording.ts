@@ -107,7 +107,7 @@ export class WorkRecording {
     const cuts = [
       left > 0 ? `The first ${left} executions are not drawn.` : '',
       this.#modulesLeftOut > 0
-        ? `Of runs with more than ${MODULES_PER_RUN_MAX} modules only the first ${MODULES_PER_RUN_MAX} are shown.`
+        ? `For runs with more than ${MODULES_PER_RUN_MAX} modules, only the first ${MODULES_PER_RUN_MAX} are shown.`
         : '',
     ];
     return {

@@ -318,7 +318,7 @@ export class Process implements Clock {
   }
 
   setTimer(delayMs: number, callback: () => void): Timer {
-    if (!Number.isFinite(delayMs)) throw new RangeError(`timer of ${delayMs} ms`);
+    if (!Number.isFinite(delayMs)) throw new RangeError(`invalid timer delay: ${delayMs} ms`);
     const virtualMs = delayMs <= 0 ? 0 : Math.max(TIMER_MIN_MS, delayMs / this.#machine.rate);
     return this.#kernel.at(
       this.#kernel.now + virtualMs,

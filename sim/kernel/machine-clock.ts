@@ -58,7 +58,7 @@ export class MachineClock {
   /** Changes the rate of both clocks without making them jump. */
   setRate(now: number, rate: number): void {
     if (this.#asleepSince !== undefined)
-      throw new Error('the rate of a sleeping machine is not changed');
+      throw new Error('cannot change the clock rate of a suspended machine');
     this.#rebase(now);
     this.#rate = rate;
   }

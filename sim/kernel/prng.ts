@@ -81,7 +81,7 @@ export class Prng implements Random {
   }
 
   pick<T>(list: readonly T[]): T {
-    if (list.length === 0) throw new RangeError('nothing to pick from');
+    if (list.length === 0) throw new RangeError('cannot pick from an empty list');
     return list[this.int(0, list.length - 1)] as T;
   }
 

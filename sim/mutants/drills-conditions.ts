@@ -70,13 +70,18 @@ const leaderDiesBeforeCleanUp: Drill = {
     const lastOf = (node: SimNode): number => stage.replica(node).raft.lastIndex;
     const phase = (): string | undefined =>
       [...stage.replica(leader).state.runs.values()][0]?.modules[0]?.phase;
-    stage.until('the module is executed', () => phase() === 'claimed');
+    stage.until('the module to be claimed', () => phase() === 'claimed');
     const claimedAt = lastOf(leader);
     const isStored = (): boolean =>
       lastOf(leader) > claimedAt && others.every((node) => lastOf(node) === lastOf(leader));
-    stage.until('its result is stored', () => phase() === 'claimed' && isStored(), 10_000, 0.01);
+    stage.until(
+      "the module's result to be replicated",
+      () => phase() === 'claimed' && isStored(),
+      10_000,
+      0.01,
+    );
     stage.cutOneWay(leader, ...others);
-    stage.until('its failure is recorded', () => phase() === 'failed');
+    stage.until("the module's failure to be recorded", () => phase() === 'failed');
     stage.crash(leader, 'power');
     stage.demandProgress(new Map([[leader, 'dead']]));
   },

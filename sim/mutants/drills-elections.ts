@@ -42,7 +42,7 @@ const brokenLink: Drill = {
   play(stage) {
     stage.cluster.checkers.stability.demand(
       'L10',
-      'only the link of one follower to the leader is broken',
+      'only the link between one follower and the leader is broken',
       stage.cluster.nodes,
     );
     breakOneLink(stage, 6000);
@@ -69,10 +69,10 @@ const prevoteDeadlock: Drill = {
     stage.cut(c, a, b);
     stage.run(300);
     stage.isolate(b);
-    stage.until('the old leader steps down', () => stage.replica(a).raft.role !== 'leader');
+    stage.until('the old leader to step down', () => stage.replica(a).raft.role !== 'leader');
     const { term } = stage.replica(a).raft;
     stage.heal(c, a);
-    stage.until('a new term reaches C', () => stage.replica(c).raft.term > term, 10_000, 0.02);
+    stage.until('a new term to reach C', () => stage.replica(c).raft.term > term, 10_000, 0.02);
     stage.crash(a, 'power');
     stage.run(50);
     stage.heal(b, c);
@@ -88,7 +88,7 @@ const handOver: Drill = {
     cluster.checkers.timing.demandLeader(
       leader,
       2 * 20 + SYNCS_MS,
-      'the leader hands over, a round trip takes 20 ms',
+      'leadership transfer with a round trip of 20 ms',
     );
     stage.call(leader, (replica) => replica.transfer(stage.member(stage.others(leader)[0]!)));
     stage.run(1000);
@@ -121,7 +121,7 @@ const handOverOvertakes: Drill = {
     cluster.checkers.timing.demandLeader(
       leader,
       lateMs + cluster.init.timing.heartbeatMs + 2 * SYNCS_MS,
-      `the leader hands over, its last entry is ${lateMs} ms late`,
+      `leadership transfer with the last entry delayed by ${lateMs} ms`,
     );
     stage.call(leader, (replica) => replica.transfer(stage.member(target)));
     stage.run(1000);
@@ -136,12 +136,12 @@ const handOverToStandby: Drill = {
     stage.run(10_000);
     stage.busy();
     const [standby] = stage.replica(leader).config.standbys;
-    if (standby === undefined) throw new Error('drill: no standby');
+    if (standby === undefined) throw new Error('drill: the cell has no standby');
     stage.call(leader, (replica) => replica.transfer(standby));
     cluster.checkers.timing.demandClaim(
       leader,
       CLAIM_MS,
-      'somebody wants to hand over to a standby',
+      'attempted leadership transfer to a standby',
     );
     stage.run(CLAIM_MS + 1);
     cluster.checkers.timing.overdue();
@@ -197,7 +197,7 @@ const stepsDown: Drill = {
     cluster.checkers.timing.demandLeader(
       leader,
       2 * electionMs + 20,
-      'the leader stepped down, the other voter is healthy',
+      'the leader stepped down and the other voter is healthy',
     );
     stage.run(3 * electionMs);
     cluster.checkers.timing.overdue();
@@ -217,12 +217,12 @@ const failedElection: Drill = {
     const [b, c] = stage.others(leader) as [typeof leader, typeof leader];
     const tried = (node: typeof leader): boolean =>
       stage.replica(node).raft.role === 'preCandidate';
-    stage.until('both have tried to be elected', () => tried(b) && tried(c));
+    stage.until('both followers to campaign', () => tried(b) && tried(c));
     network.options = calm;
     cluster.checkers.timing.demandLeader(
       b,
       900,
-      'an election failed, and now nothing is in the way of the next one',
+      'an election failed and the network has recovered',
     );
     stage.run(4000);
     cluster.checkers.timing.overdue();
@@ -235,7 +235,7 @@ const killedLeader: Drill = {
     const { leader, cluster } = stage;
     stage.busy();
     stage.pause(300);
-    cluster.checkers.timing.demandClaim(leader, CLAIM_MS, 'the process of the leader was killed');
+    cluster.checkers.timing.demandClaim(leader, CLAIM_MS, "the leader's process was killed");
     stage.crash(leader);
     stage.run(CLAIM_MS + 1);
     cluster.checkers.timing.overdue();
@@ -253,7 +253,7 @@ const stoppedLeader: Drill = {
     for (let round = 0; round < 4; round += 1) {
       stage.pause(500);
       const { leader } = stage;
-      cluster.checkers.timing.demandLeader(leader, SILENT_MS, 'the leader was stopped');
+      cluster.checkers.timing.demandLeader(leader, SILENT_MS, 'the leader was paused');
       cluster.pauseNode(leader);
       stage.run(SILENT_MS + 1);
       cluster.checkers.timing.overdue();
@@ -347,14 +347,14 @@ const lateAnswerOfRemoved: Drill = {
     );
     const { raft } = stage.replica(leader);
     stage.until(
-      'it is removed',
+      'the member to be removed',
       () => raft.committedConfig.removed.includes(member) && !raft.configChangePending,
     );
     const { term } = stage.replica(gone).raft;
     stage.crash(gone);
     cluster.checkers.stability.demand(
       'L10',
-      `all that happens is a late answer of ${gone.name}, which was removed`,
+      `the only event was a late reply from the removed member ${gone.name}`,
       stage.others(gone),
     );
     stage.call(leader, (replica) =>

@@ -54,7 +54,7 @@ const lostFile: Drill = {
     for (const { blobs } of stage.cluster.nodes)
       for (const cid of blobs.whole.keys()) blobs.lose(cid);
     stage.until(
-      'that it is made again',
+      'the file to be rebuilt',
       () => stage.cluster.checkers.copies.invalidated > 0,
       60_000,
     );
@@ -88,7 +88,7 @@ const codeElsewhere: Drill = {
     bring(leader, spec);
     stage.submitRun(spec);
     stage.until(
-      'that all has ended',
+      'the run to succeed',
       () =>
         [...(stage.leader.replica?.state.runs.values() ?? [])].some(
           ({ phase }) => phase === 'succeeded',
@@ -151,12 +151,8 @@ const madeAgain: Drill = {
       cluster.nodes.find(({ id }) => id === module()!.nodeId)!,
       'power',
     );
-    stage.until(
-      'that the file is made again',
-      () => cluster.checkers.copies.invalidated > 0,
-      60_000,
-    );
-    stage.until('the end', () => module()?.phase === 'succeeded', 60_000);
+    stage.until('the file to be rebuilt', () => cluster.checkers.copies.invalidated > 0, 60_000);
+    stage.until('the module to succeed', () => module()?.phase === 'succeeded', 60_000);
   },
 };
 

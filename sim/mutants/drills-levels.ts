@@ -15,7 +15,7 @@ const firstUpgraded: Drill = {
     stage.boot(first);
     stage.run(3000);
     stage.call(stage.leader, (replica) => replica.transfer(stage.member(first)));
-    stage.until('it leads again', () => stage.cluster.leader() === first);
+    stage.until('the upgraded node to lead again', () => stage.cluster.leader() === first);
     stage.run(2 * stage.cluster.init.timing.voterDeadMs);
   },
 };

@@ -18,7 +18,7 @@ function freshLeader(stage: Stage): SimNode {
   const commit = (node: SimNode): number => stage.replica(node).raft.commitIndex;
   const followers = stage.others(old);
   stage.until(
-    'a commit that no follower knows',
+    'a commit that no follower has seen',
     () => followers.every((node) => commit(node) < commit(old)),
     10_000,
     0.02,
@@ -67,7 +67,7 @@ const staleRead: Drill = {
     stage.call(old, (replica) => replica.readIndex(() => undefined));
     const rest = stage.others(old);
     stage.until(
-      'a new leader that plans',
+      'a new leader with the planner lease',
       () => stage.cluster.leader(rest)?.replica?.mayPlan() === true,
     );
     stage.run(500);
@@ -89,7 +89,7 @@ const leftOutReader: Drill = {
     stage.submit(modulesOf(1, { kind: 'ok', durationMs: 1000 }));
     stage.run(200);
     const [run] = stage.replica(leader).state.runs.values();
-    if (run === undefined) throw new Error('drill: no run');
+    if (run === undefined) throw new Error('drill: the run was not accepted');
     const known = { runId: run.runId, run: run.number };
     const reader = stage.others(leader)[0]!;
     const look = (): void => void client.read(reader, known, 'local');
@@ -107,7 +107,7 @@ const leftOutReader: Drill = {
       look();
       return sees();
     };
-    stage.until('a look at what the leader knows', looking, 10_000, 5);
+    stage.until("a read that shows the leader's state", looking, 10_000, 5);
     stage.cut(reader, stage.leader);
     for (let i = 0; i < 40; i += 1) {
       look();
@@ -143,7 +143,7 @@ const divergentTail: Drill = {
     stage.isolate(old);
     const rest = stage.others(old);
     stage.until(
-      'a new leader that plans',
+      'a new leader with the planner lease',
       () => stage.cluster.leader(rest)?.replica?.mayPlan() === true,
     );
     stage.run(2000);
@@ -201,14 +201,14 @@ const finalOnlyToDemoted: Drill = {
     );
     const has = (node: SimNode): boolean => stage.replica(node).raft.lastIndex >= index;
     stage.until(
-      'the joint configuration reaches those that stay',
+      'the joint configuration to reach the remaining voters',
       () => has(a) && has(b),
       1000,
       0.01,
     );
     stage.cutOneWay(leader, a, b);
     stage.until(
-      'the final configuration is in the log of the leader',
+      'the leader to append the final configuration',
       () => stage.replica(leader).raft.lastIndex > index,
       1000,
       0.01,
@@ -229,7 +229,7 @@ const promoteDeaf: Drill = {
     const { leader } = stage;
     const { voters, standbys } = stage.replica(leader).config;
     const standby = standbys[0];
-    if (standby === undefined) throw new Error('drill: no standby');
+    if (standby === undefined) throw new Error('drill: the cell has no standby');
     stage.isolate(stage.nodeOf(standby));
     stage.run(3000);
     const dropped = voters.find((member) => member !== stage.member(leader))!;
@@ -273,7 +273,7 @@ const snapshotToLaggard: Drill = {
       stage.run(1500);
       stage.heal(laggard, ...stage.others(laggard));
       const before = cluster.snapshotMessages;
-      stage.until('a snapshot is sent', () => cluster.snapshotMessages > before, 10_000, 1);
+      stage.until('a snapshot to be sent', () => cluster.snapshotMessages > before, 10_000, 1);
       stage.pause(60);
       stage.crash(laggard, 'power');
       stage.run(100);
@@ -308,7 +308,7 @@ const killedWhileWriting: Drill = {
         stage.run(1);
         stage.boot(node);
         stage.until(
-          'it is connected',
+          'the node to reconnect',
           () => leader.incarnation?.transport.isConnected(node.id) === true,
           10_000,
           0.02,

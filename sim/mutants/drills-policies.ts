@@ -29,7 +29,7 @@ const printerInGrace: Drill = {
   scenery: SCENERY,
   play(stage) {
     stage.submit(modulesOf(1, STUBBORN, MUTEX));
-    stage.until('somebody at the printer', () => stage.cluster.ledger.started > 0);
+    stage.until('a module to take the mutex', () => stage.cluster.ledger.started > 0);
     stage.submit(modulesOf(1, SECOND, MUTEX));
     stage.run(500);
     const { leader } = stage;
@@ -62,7 +62,7 @@ const deploymentInGrace: Drill = {
   scenery: SCENERY,
   play(stage) {
     stage.submitRun({ ...NOTHING, modules: modulesOf(1, STUBBORN), concurrency: GROUP });
-    stage.until('somebody deploys', () => stage.cluster.ledger.started > 0);
+    stage.until('the first run to start', () => stage.cluster.ledger.started > 0);
     stage.submitRun({ ...NOTHING, modules: modulesOf(1, SECOND), concurrency: GROUP });
     stage.run(6000);
   },

@@ -12,7 +12,7 @@ export const answerMutants = [
     name: 'ack-before-commit',
     rule: 'fsync, client',
     breaks:
-      'A client is told that its run is recorded when the entry is appended, not when it is committed and applied.',
+      "A client's submit is acknowledged when the entry is appended, instead of when it is committed and applied.",
   },
 ] as const;
 

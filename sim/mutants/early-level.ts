@@ -9,7 +9,7 @@ export const levelMutants = [
   {
     name: 'level-raised-early',
     rule: '§11 levels',
-    breaks: 'The leader lets the log hold whatever it understands itself.',
+    breaks: 'The leader raises the feature level to its own without waiting for the other members.',
   },
 ] as const;
 

@@ -201,14 +201,14 @@ export const hunts: readonly Hunt[] = [
 export const secondLines: readonly { readonly mutant: string; readonly why: string }[] = [
   {
     mutant: 'prevote-silent',
-    why: 'Who hears a leader of a later term has that leader’s Noop, or gets it in a moment. The asker lacks that entry, so it cannot win before it has heard from that leader itself, and then it knows the term.',
+    why: 'A node that hears a leader of a later term has that leader’s Noop, or receives it shortly. The candidate lacks that entry, so it cannot win until it has heard from that leader itself, which also gives it the term.',
   },
   {
     mutant: 'reply-before-sync-snapshot',
-    why: 'The runtime stores a snapshot durably before it offers it to the core, and recovery puts the newest whole snapshot in force even if the log does not know of it yet. What that file promises is tested by snapshot-unsynced and snapshot-name-unsynced.',
+    why: 'The runtime stores a snapshot durably before it passes it to the core, and recovery uses the newest intact snapshot even if the log does not refer to it yet. The mutants snapshot-unsynced and snapshot-name-unsynced test the durability of that file.',
   },
   {
     mutant: 'snapshot-drops-acked-tail',
-    why: 'A leader sends a snapshot only to a log that ends before the oldest entry it kept, so the log cannot contain the snapshot; one that comes late is refused because its index has been applied (snapshot-transfer.ts) or its term is over.',
+    why: 'A leader sends a snapshot only to a follower whose log ends before the leader’s oldest retained entry, so that log cannot contain the snapshot. A late snapshot is rejected because its index is already applied (snapshot-transfer.ts) or its term has ended.',
   },
 ];

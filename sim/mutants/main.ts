@@ -8,15 +8,21 @@ import { hunts, secondLines, type Hunt } from './hunts.ts';
 import { mutants } from './list.ts';
 import { mutantTable } from './table.ts';
 
-const USAGE = `npm run sim:mutants -- [options]
+const USAGE = `Disable each protocol rule in turn and verify that a checker catches it.
 
-  --only A,B     these mutants only
-  --seeds N      seeds to try for each (default 40)
-  --trace        with --only: print the timeline of the seed that is known to find it
-  --table        print the table of docs/internals/scenarios.md
-  --help
+Usage: npm run sim:mutants -- [options]
 
-exit codes: 0 all are caught, 1 one survives (or a story goes wrong by itself), 2 usage`;
+Options:
+  --only A,B     Test only these mutants
+  --seeds N      Try up to N seeds per mutant (default 40)
+  --trace        With --only, print the timeline of the seed known to catch the mutant
+  --table        Print the mutant table for docs/internals/scenarios.md
+  --help         Show this help
+
+Example: npm run sim:mutants -- --only no-prevote --trace
+
+Exit codes: 0 all mutants were caught, 1 a mutant survived or a drill failed without its mutant,
+            2 invalid arguments`;
 
 const SEEDS = 40;
 const SEEDS_MAX = 100_000;
@@ -60,9 +66,11 @@ function rowOf(name: string): Hunt {
   if (row !== undefined) return row;
   const second = secondLines.find(({ mutant }) => mutant === name);
   if (second !== undefined)
-    throw new Error(`${name} is a second line, so nothing shows it. ${second.why}`);
+    throw new Error(
+      `${name} disables a redundant safeguard, so no drill can detect it. ${second.why}`,
+    );
   throw new Error(
-    `--only ${name}: there is none of this name. Known: ${mutants.map((mutant) => mutant.name).join(', ')}`,
+    `--only ${name}: unknown mutant. Known mutants: ${mutants.map((mutant) => mutant.name).join(', ')}`,
   );
 }
 
@@ -70,11 +78,11 @@ function rowOf(name: string): Hunt {
 function judge(row: Hunt, found: Found | undefined, seeds: number): string {
   if (found === undefined) return `SURVIVES ${seeds} seeds`;
   if (!row.invariants.includes(found.invariant))
-    return `noticed by ${found.invariant}, expected ${row.invariants.join(' or ')}: ${found.message}`;
+    return `caught by ${found.invariant}, expected ${row.invariants.join(' or ')}: ${found.message}`;
   const control = playControl(row, found.seed);
   return control === undefined
     ? ''
-    : `the story goes wrong with the rule in force, too: ${control.invariant}: ${control.message}`;
+    : `the drill also fails without the mutant: ${control.invariant}: ${control.message}`;
 }
 
 function goThrough({ rows, seeds }: MutantArguments): number {
@@ -88,15 +96,15 @@ function goThrough({ rows, seeds }: MutantArguments): number {
     if (found === undefined || problem !== '') print(`${name} → ${problem}`);
     else
       print(
-        `${name} → ${found.invariant.padEnd(3)} → seed ${found.seed}${found.seed === row.seed ? '' : ` (hunts.ts says ${row.seed})`} → ${(found.time / 1000).toFixed(2)} s of virtual time: ${found.message.slice(0, 100)}`,
+        `${name} → ${found.invariant.padEnd(3)} → seed ${found.seed}${found.seed === row.seed ? '' : ` (hunts.ts lists seed ${row.seed})`} → ${(found.time / 1000).toFixed(2)} s of virtual time: ${found.message.slice(0, 100)}`,
       );
   }
   const lines = rows === hunts ? secondLines : [];
-  for (const { mutant, why } of lines) print(`${mutant.padEnd(44)} → second line: ${why}`);
+  for (const { mutant, why } of lines) print(`${mutant.padEnd(44)} → redundant safeguard: ${why}`);
   print(
     bad === 0
-      ? `all ${rows.length} are caught${lines.length === 0 ? '' : `, ${lines.length} second lines are explained`}`
-      : `${bad} of ${rows.length} are not caught as they should be`,
+      ? `all ${rows.length} mutants were caught${lines.length === 0 ? '' : `; ${lines.length} redundant safeguards were skipped`}`
+      : `${bad} of ${rows.length} mutants were not caught as expected`,
   );
   return bad === 0 ? 0 : 1;
 }

@@ -17,52 +17,52 @@ export const portMutants = [
   {
     name: 'hard-state-unsynced',
     rule: 'fsync (a), (b)',
-    breaks: 'A frame that holds nothing but term and vote is not synced.',
+    breaks: 'A frame that holds only a term and a vote is not synced.',
   },
   {
     name: 'segment-name-unsynced',
     rule: 'fsync (c)',
     breaks:
-      'A new segment is not entered into its folder durably: a power cut takes the whole file.',
+      'A new segment’s directory entry is not synced, so a power loss removes the whole file.',
   },
   {
     name: 'snapshot-unsynced',
     rule: 'fsync (d)',
-    breaks: 'A snapshot comes in force before its bytes are synced.',
+    breaks: 'A snapshot takes effect before its bytes are synced.',
   },
   {
     name: 'snapshot-name-unsynced',
     rule: 'fsync (d)',
-    breaks: 'A snapshot comes in force before its rename is durable.',
+    breaks: 'A snapshot takes effect before its rename is durable.',
   },
   {
     name: 'recovered-unsynced',
     rule: 'fsync (a) to (c)',
     breaks:
-      'After a crash of the process the node answers for what it read from the page cache, without syncing it first.',
+      'After a process crash, the node acknowledges data that it read from the page cache without syncing it first.',
   },
   {
     name: 'identity-unsynced',
     rule: '§1 member',
     breaks:
-      'The id of a new disk is used before it is durable: a power cut makes the voter a stranger.',
+      'A new disk’s ID is used before it is durable, so a power loss turns the voter into an unknown member.',
   },
   {
     name: 'damage-cut',
     rule: '§1 damage',
     breaks:
-      'A log that is damaged in the middle is cut there in silence, and its member goes on without the rest.',
+      'A log that is damaged in the middle is silently truncated, and its member continues without the lost entries.',
   },
   {
     name: 'full-disk-is-broken',
     rule: '§1 full disk',
-    breaks: 'A write for which there is no room counts as a failure of the disk.',
+    breaks: 'A write to a full disk is treated as a disk failure.',
   },
   {
     name: 'orphans-live',
     rule: '§4 supervisor',
     breaks:
-      'The supervisor does not kill the modules of a node whose process has died, and the next process does not either.',
+      'Neither the supervisor nor the next process kills the modules of a node whose process has died.',
   },
 ] as const;
 

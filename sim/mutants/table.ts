@@ -16,7 +16,7 @@ export function mutantTable(): string {
   const lines = [
     BEGIN,
     '',
-    row(['rule', 'switched off by', 'noticed by', 'in the drill']),
+    row(['rule', 'mutant', 'caught by', 'drill']),
     row(['---', '---', '---', '---']),
   ];
   for (const { name, rule } of mutants) {
@@ -27,7 +27,7 @@ export function mutantTable(): string {
   }
   lines.push(
     '',
-    'Second lines: switched off alone they change nothing that could be seen, since another rule stands before them.',
+    'Redundant safeguards: disabling one of these rules alone has no visible effect, because another rule masks it.',
     '',
   );
   for (const { mutant, why } of secondLines) lines.push(`- \`${mutant}\`: ${why}`);

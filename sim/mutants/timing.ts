@@ -5,18 +5,18 @@ export const timingMutants = [
   {
     name: 'session-never-expires',
     rule: '§4 sessions',
-    breaks: 'The leader never gives up a session: what a dead node held waits for ever.',
+    breaks: 'The leader never expires a session, so the claims of a dead node are never requeued.',
   },
   {
     name: 'session-expires-early',
     rule: '§4 sessions',
-    breaks: 'The leader gives up a session before its worker has fenced itself.',
+    breaks: 'The leader expires a session before its worker has fenced itself.',
   },
   {
     name: 'disk-watchdog-off',
     rule: '§4 disk watchdog',
     breaks:
-      'Nobody looks how long the oldest write has been under way: a leader whose disk hangs stays leader.',
+      'The age of the oldest pending write is not checked, so a leader whose disk hangs stays leader.',
   },
 ] as const;
 

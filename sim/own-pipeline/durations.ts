@@ -34,7 +34,7 @@ export function readDurations(texts: readonly string[]): Durations {
     const durationMs = parseDuration(part.slice(equals + 1));
     if (durationMs === undefined || equals === 0)
       throw new Error(
-        `--duration ${part}: expected ${DURATION_FORM}, name=DURATION, or x10 for ten times the declared ones`,
+        `--duration ${part}: expected ${DURATION_FORM}, name=DURATION, or a multiplier for the declared durations such as x10`,
       );
     if (equals < 0) otherwiseMs = durationMs;
     else byModule.set(part.slice(0, equals).trim(), durationMs);
@@ -49,7 +49,7 @@ export function checkDurations({ byModule }: Durations, modules: readonly Module
     if (names.includes(name)) continue;
     const near = suggest(name, names);
     throw new Error(
-      `--duration ${name}=…: the pipeline has no module of this name${near === undefined ? `; it has ${names.slice(0, 10).join(', ')}` : `, did you mean ${near}?`}`,
+      `--duration ${name}=…: the pipeline has no module with this name${near === undefined ? `; its modules are ${names.slice(0, 10).join(', ')}` : `, did you mean ${near}?`}`,
     );
   }
 }

@@ -67,7 +67,7 @@ export class OwnRun {
     for (const node of cluster.nodes) cluster.bootNode(node);
     if (!cluster.runUntil(() => isFormed(cluster, cluster.nodes), FORMATION_MS, 50))
       throw new Error(
-        `the simulated nodes did not find each other within ${FORMATION_MS / 1000} s${cluster.violation === undefined ? '' : `: ${cluster.violation.message}`}`,
+        `the simulated nodes did not form a cluster within ${FORMATION_MS / 1000} s${cluster.violation === undefined ? '' : `: ${cluster.violation.message}`}`,
       );
     cluster.run(SETTLE_MS);
     this.originMs = cluster.kernel.now;

@@ -90,7 +90,7 @@ export class Performer {
     this.#cluster.line(
       'world',
       cut.length === 0
-        ? 'heal: nothing was cut'
+        ? 'heal: no link was blocked'
         : `healed: ${cut.map(([from, to]) => `${from}→${to}`).join(' ')}`,
     );
     for (const [from, to] of cut) network.heal(from, to);

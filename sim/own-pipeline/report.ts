@@ -35,7 +35,7 @@ export function formatOwnRun(
   if (own.performed < scripted)
     rows.push([
       'faults',
-      `${plural(scripted - own.performed, 'fault')} of ${scripted} would have come after the end of the run`,
+      `${plural(scripted - own.performed, 'fault')} of ${scripted} did not happen because the run ended first`,
     ]);
   rows.push(...workRows(own, record), ['leaders', leadersText(reigns, own)]);
   return rows.map(([label, text]) => `${label.padEnd(10)} ${text}`);
@@ -46,8 +46,8 @@ function resultText(
   record: RunRecord | undefined,
   healthyMs: number | undefined,
 ): string {
-  if (record === undefined) return '✗ never accepted: no node could record it';
-  if (own.durationMs === undefined) return `○ has not ended: ${pendingText(own, record)}`;
+  if (record === undefined) return '✗ not accepted: no node could record the run';
+  if (own.durationMs === undefined) return `○ not finished: ${pendingText(own, record)}`;
   const compared =
     healthyMs === undefined
       ? ''
@@ -59,13 +59,13 @@ function resultText(
 function pendingText({ cluster }: OwnRun, record: RunRecord): string {
   const open = record.modules.filter(({ phase }) => phase !== 'succeeded');
   const leader = cluster.leader();
-  const who = leader === undefined ? 'nobody leads' : `${leader.name} leads`;
+  const who = leader === undefined ? 'there is no leader' : `${leader.name} is the leader`;
   const states = cluster.nodes
     .filter(({ state }) => state !== 'up')
     .map(({ name, state }) => `${name} ${state}`);
   const { cuts } = cluster.network;
-  const broken = [...states, ...(cuts === 0 ? [] : [`${plural(cuts, 'path')} cut`])];
-  return `${open.length} of ${record.modules.length} modules open; ${who}; ${broken.length === 0 ? 'nothing is broken any more' : broken.join(', ')}`;
+  const broken = [...states, ...(cuts === 0 ? [] : [`${plural(cuts, 'link')} blocked`])];
+  return `${open.length} of ${record.modules.length} modules unfinished; ${who}; ${broken.length === 0 ? 'no fault is active' : broken.join(', ')}`;
 }
 
 function workRows({ cluster, runId }: OwnRun, record: RunRecord | undefined): [string, string][] {
@@ -103,10 +103,10 @@ function executionText(
       ? ' recorded'
       : end === 'finished'
         ? ok
-          ? ' came too late'
+          ? ' finished too late'
           : ' failed'
         : end === 'killed'
-          ? ' died with it'
+          ? ' died with the node'
           : end === 'running'
             ? ' still running'
             : ' stopped';
@@ -121,12 +121,12 @@ function leadersText(reigns: readonly Reign[], { cluster, originMs }: OwnRun): s
   for (const [i, { node, since, until }] of reigns.entries()) {
     const next = reigns[i + 1];
     parts.push(
-      `${node} ${until === undefined && next === undefined ? 'to the end' : `to ${formatDuration(until ?? next?.since ?? endMs)}`}`,
+      `${node} ${until === undefined && next === undefined ? 'until the end' : `until ${formatDuration(until ?? next?.since ?? endMs)}`}`,
     );
     const gap = until === undefined ? 0 : (next?.since ?? endMs) - Math.max(until, since);
     if (gap <= 0) continue;
     leaderlessMs += gap;
-    parts.push(`nobody for ${formatDuration(gap)}`);
+    parts.push(`no leader for ${formatDuration(gap)}`);
   }
   const text =
     parts.length <= 2 * NAMES_MAX
@@ -134,5 +134,5 @@ function leadersText(reigns: readonly Reign[], { cluster, originMs }: OwnRun): s
       : `${parts.slice(0, NAMES_MAX).join(', ')}, … ${parts.at(-1)}`;
   return leaderlessMs === 0
     ? text
-    : `${text}; without a leader ${formatDuration(leaderlessMs)} in all`;
+    : `${text}; ${formatDuration(leaderlessMs)} without a leader in total`;
 }

@@ -95,12 +95,12 @@ export function parseScriptLine(text: string, source: string, nodes: number): Sc
     return fail(
       word === ''
         ? `expected one of ${verbs.join(', ')} after the time`
-        : `there is no fault ${JSON.stringify(word)}${near === undefined ? '.' : `, did you mean ${near}?`} There are ${verbs.join(', ')}`,
+        : `unknown fault ${JSON.stringify(word)}${near === undefined ? '.' : `, did you mean ${near}?`} The faults are ${verbs.join(', ')}`,
     );
   }
   const { words, forMs } = takeFor(rest, fail);
   if (forMs !== undefined && !undone.includes(verb))
-    fail(`"for" goes with ${undone.join(', ')}; ${verb} is not something that ends`);
+    fail(`"for" cannot be used with ${verb}, only with ${undone.join(', ')}`);
   return {
     atMs,
     forMs,
@@ -184,7 +184,9 @@ class ActionReader {
     const last = this.#words.at(-1) ?? '';
     const turnMs = parseDuration(last);
     if (turnMs === undefined || turnMs > 60_000)
-      return this.#fail(`expected nodes and how long a turn takes, for example "slow n1 20ms"`);
+      return this.#fail(
+        'expected nodes and the duration of an event-loop turn, for example "slow n1 20ms"',
+      );
     return { type: 'slow', nodes: this.#list(this.#words.slice(0, -1).join('')), turnMs };
   }
 
@@ -192,7 +194,7 @@ class ActionReader {
     const groups = what.split('|').map((part) => this.#list(part));
     const seen = new Set<Target>();
     for (const target of groups.flat()) {
-      if (target === 'all') this.#fail('"all" has no other side');
+      if (target === 'all') this.#fail('"all" cannot be one side of a partition');
       if (seen.has(target))
         this.#fail(`${typeof target === 'number' ? `n${target + 1}` : target} is named twice`);
       seen.add(target);
@@ -204,7 +206,7 @@ class ActionReader {
     const names = what.split(',').filter((name) => name !== '');
     if (names.length === 0)
       return this.#fail(
-        `which nodes? For example "${this.#verb} n1,n2", "${this.#verb} leader"${this.#verb === 'cut' ? ', "cut n1,n2|n3,n4,n5", "cut n1->n2"' : ''}`,
+        `expected nodes, for example "${this.#verb} n1,n2", "${this.#verb} leader"${this.#verb === 'cut' ? ', "cut n1,n2|n3,n4,n5", "cut n1->n2"' : ''}`,
       );
     return names.map((name) => this.#target(name.toLowerCase()));
   }
@@ -222,7 +224,7 @@ class ActionReader {
     const last = this.#nodes <= 26 ? ` (or a to ${String.fromCharCode(96 + this.#nodes)})` : '';
     const near = suggest(name, roles);
     return this.#fail(
-      `there is no node ${JSON.stringify(name)}${near === undefined ? '.' : `, did you mean ${near}?`} There are n1 to n${this.#nodes}${last}, ${roles.join(', ')}`,
+      `unknown node ${JSON.stringify(name)}${near === undefined ? '.' : `, did you mean ${near}?`} The nodes are n1 to n${this.#nodes}${last}, ${roles.join(', ')}`,
     );
   }
 }

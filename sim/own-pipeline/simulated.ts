@@ -21,7 +21,7 @@ export function simulatedRun(spec: RunSpec, durations: Durations, slots: number)
   const [widest] = wide.toSorted((a, b) => b.requires.cpu - a.requires.cpu);
   if (widest !== undefined)
     throw new Error(
-      `module ${widest.name} requires ${widest.requires.cpu} cpu, and the simulated nodes have ${slots} each: give --slots ${Math.ceil(widest.requires.cpu)}`,
+      `module ${widest.name} requires ${widest.requires.cpu} cpu, but each simulated node has only ${slots}; use --slots ${Math.ceil(widest.requires.cpu)}`,
     );
   const demanding = spec.modules.filter(
     ({ requires }) =>
@@ -35,21 +35,21 @@ export function simulatedRun(spec: RunSpec, durations: Durations, slots: number)
   const remarks: string[] = [];
   if (demanding.length > 0)
     remarks.push(
-      `every simulated node has what ${demanding.length === 1 ? `module ${demanding[0]?.name}` : `${demanding.length} modules`} require of tools, labels, os, arch and memory`,
+      `every simulated node meets the tool, label, os, arch and memory requirements of ${demanding.length === 1 ? `module ${demanding[0]?.name}` : `${demanding.length} modules`}`,
     );
   const lists = spec.modules.filter(
     (module) => module.foreach !== undefined && itemsOf(module, spec) === undefined,
   );
   if (lists.length > 0)
     remarks.push(
-      `${lists.map(({ name }) => name).join(', ')}: executed once, since the items of foreach are known only when the modules that make them have run`,
+      `${lists.map(({ name }) => name).join(', ')}: simulated as one execution, because the foreach items come from another module's output`,
     );
   const undeclared = spec.modules.filter(
     ({ name, durationMs }) => durationMs === 0 && !durations.byModule.has(name),
   );
   if (undeclared.length > 0)
     remarks.push(
-      `${undeclared.length === spec.modules.length ? 'no module declares' : `${undeclared.length} of ${spec.modules.length} modules do not declare`} a duration: ${durations.otherwiseMs / 1000} s each (--duration)`,
+      `${undeclared.length === spec.modules.length ? 'no module declares' : `${undeclared.length} of ${spec.modules.length} modules do not declare`} a duration; using ${durations.otherwiseMs / 1000} s for each (set it with --duration)`,
     );
   return {
     spec: {

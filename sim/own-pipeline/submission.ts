@@ -47,14 +47,14 @@ export class Submission {
     const answer = (error: SkeinError | undefined, value?: Accepted): void => {
       if (this.accepted !== undefined) return;
       if (value === undefined) {
-        cluster.line('you', `are told: ${error?.message ?? 'nothing'}`);
+        cluster.line('you', `submit failed: ${error?.message ?? 'no reply'}`);
         again(AGAIN_MS);
         return;
       }
       done = true;
       this.accepted = value;
       cluster.checkers.requests.answered(this.#key, value.runId);
-      cluster.line('you', `are told by ${node.name}: accepted`);
+      cluster.line('you', `submit accepted by ${node.name}`);
     };
     const { runtime, process } = node.incarnation;
     process.run(() => runtime.submit(this.#spec, this.#key, answer));

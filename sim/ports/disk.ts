@@ -193,7 +193,7 @@ export class SimDisk implements Disk {
 
   /** Opens the same disk for the next process, after `crash`. */
   reopen(init: SimDiskInit): SimDisk {
-    if (this.#alive) throw new Error('a disk is reopened before it crashed');
+    if (this.#alive) throw new Error('cannot reopen a disk that has not crashed');
     return new SimDisk(init, this.#platter);
   }
 

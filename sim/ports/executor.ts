@@ -107,7 +107,8 @@ export class SimExecutor implements Executor {
     kept?: (checkpoint: FilesRef) => void,
   ): void {
     const { spec, runId, module, fence, generation, attempt } = execution;
-    if (this.#running.has(fence)) throw new Error(`fence ${fence} is executed already`);
+    if (this.#running.has(fence))
+      throw new Error(`an execution under fence ${fence} is already running`);
     const startedAt = this.#kernel.now;
     this.#ledger.onExecution?.(execution, this.#node);
     const record = this.#ledger.open({
@@ -163,7 +164,7 @@ export class SimExecutor implements Executor {
       // Bit rot that leaves no trace cannot be detected locally, so it is counted instead of
       // reported.
       if (this.#shelf.whole.get(cid)?.rotten === true) this.#ledger.believed += 1;
-      else this.#ledger.onLacking?.(record, { cid, what: `the true bytes of ${what}` });
+      else this.#ledger.onLacking?.(record, { cid, what: `an intact copy of ${what}` });
     }
     if (this.#fails()) {
       running.timer = this.#modules.setTimer(this.#random.exponential(FAIL_MEAN_MS), () =>

@@ -7,47 +7,63 @@ import { parseDuration } from '../../src/pipeline/text/units.ts';
 import { mutants } from '../mutants/list.ts';
 import { readDurations, type Durations } from '../own-pipeline/durations.ts';
 
-export const USAGE = `npm run sim -- [options]                       random faults, everything checked
-npm run sim -- --scenario NAME                 one of the stories that went wrong elsewhere; --list
-npm run sim -- --pipeline FILE [--at '5s cut a,b|c,d,e']…   your pipeline, your faults
+export const USAGE = `Simulate a Skein cluster in virtual time and check its invariants.
 
-one seed or many
-  --seed S             one simulation with this seed (default 1)
-  --seeds A..B         one after the other, seeds A to B
-  --sweep-minutes M    fresh seeds for M minutes of wall time, the first one being --seed
-  --nodes N            nodes, 1 to 1000 (default 5)
-  --minutes M          virtual minutes with faults, before the core is healed (default 1)
-  --no-faults          a quiet network and healthy machines
-  --parting            the cluster falls apart, its parts go on by themselves, and become one again
-  --mutant NAME        break a rule on purpose, to see that the checkers notice; several: a,b
-  --keep-going         do not stop at the first failing seed
-  --verbose            options and figures of every seed, not only of one
+Usage:
+  npm run sim -- [options]            Run random pipelines under random faults
+  npm run sim -- --scenario NAME      Run a scripted failure scenario
+  npm run sim -- --pipeline FILE      Run your own pipeline under faults that you choose
 
-a scenario
-  --scenario NAME      this story, with --seed, --seeds, --mutant, --trace, --html, --lines, --keep-going
-  --list               name, row of the table and a line for each; --list=table as the documentation has it
+Random simulations:
+  --seed S             Use this seed (default 1)
+  --seeds A..B         Run the seeds from A to B
+  --sweep-minutes M    Run fresh seeds for M minutes of wall time, starting from --seed
+  --nodes N            Simulate N nodes, from 1 to 1000 (default 5)
+  --minutes M          Inject faults for M virtual minutes, then heal a majority (default 1)
+  --no-faults          Keep the network and all nodes healthy
+  --parting            Let the sides of long partitions continue independently and merge later
+  --mutant NAME[,…]    Disable protocol rules, to verify that the checkers notice
+  --keep-going         Continue after a failing seed
+  --verbose            Print options and statistics for every seed of a range
 
-your own pipeline
-  --pipeline FILE      a .yaml, .json or .ts file, or its folder; times count from its submission
-  -p, --param K=V      a parameter of the pipeline; repeatable
-  --duration D         how long modules take that declare no duration: 10s (default 1s); name=10s
-                       sets one, x10 makes declared ones ten times as long
-  --at 'TIME FAULT'    what happens when; repeatable (docs/simulator.md)
-  --script FILE        the same from a file, one line each
-  --slots N            cpu slots of each node (default 2)
-  --limit D            give up after this long without an end, virtual time (default 10m after the last fault)
+Scenarios:
+  --scenario NAME      Run this scenario; accepts --seed, --seeds, --mutant, --keep-going
+                       and the output options
+  --list[=table]       List the scenarios, optionally as a Markdown table
 
-in a browser
-  --live FILE          a page with machines to break by hand; opens from a disk or any web host
+Your own pipeline:
+  --pipeline FILE      Load a .yaml, .json or .ts pipeline, or its directory
+  -p, --param K=V      Set a pipeline parameter (repeatable)
+  --duration D         Set the duration of modules that declare none (default 1s);
+                       name=10s sets one module, and x10 multiplies declared durations
+  --at 'TIME FAULT'    Inject a fault at TIME after the submission (repeatable);
+                       the faults are cut, heal, kill, power, start, pause, sleep, resume, slow
+  --script FILE        Read faults from a file, one per line
+  --slots N            Give each node N CPU slots (default 2)
+  --limit D            Stop if the run has not ended after this much virtual time
+                       (default: at least 10m after the last fault)
 
-what you see
-  --trace              the timeline while it happens; --trace=all with Raft chatter
-  --html FILE          a page that replays the run; with many seeds, the first that fails
-  --lines N            lines of the timeline before a violation (default 30)
-  --help
+Output:
+  --trace[=all]        Print the timeline; "all" adds reads and Raft events
+  --html FILE          Write an HTML report that replays the simulation
+                       (with several seeds, the first one that fails)
+  --lines N            Print N timeline lines before a violation (default 30)
+  --live FILE          Write the interactive simulator as a standalone HTML page
+  -h, --help           Show this help
 
-exit codes: 0 nothing found (--pipeline: the run succeeded), 1 the run failed, 2 usage or invalid file, 8 the run did not end,
-            10 a node crashed by itself, 11 no progress (liveness), 12 something wrong (correctness)`;
+Examples:
+  npm run sim -- --seed 7 --trace
+  npm run sim -- --scenario blackout --html blackout.html
+  npm run sim -- --pipeline pipeline.yaml --at '5s cut a,b|c,d,e' --at '20s heal'
+
+Exit codes:
+   0  No violation (with --pipeline, the run also succeeded)
+   1  The run failed (--pipeline)
+   2  Invalid arguments or file
+   8  The run did not end within the limit (--pipeline)
+  10  A node crashed unexpectedly
+  11  Liveness violation: the cluster made no progress
+  12  Safety violation`;
 
 export type TraceDetail = 'off' | 'on' | 'all';
 /** `table` prints the Markdown table for docs/internals/scenarios.md. */
@@ -189,7 +205,8 @@ function readOptions(argv: readonly string[]): Map<string, string[]> {
     const name = SHORT[head] ?? head;
     const spec = Object.hasOwn(OPTIONS, name) ? OPTIONS[name] : undefined;
     if (spec === undefined) throw new Error(unknown(argument, head));
-    if (given.has(name) && spec.repeatable !== true) throw new Error(`${name} is given twice`);
+    if (given.has(name) && spec.repeatable !== true)
+      throw new Error(`${name} was given more than once`);
     let value = inline ?? '';
     if (spec.takes === 'nothing' && inline !== undefined)
       throw new Error(`${name} takes no value, found ${JSON.stringify(inline)}`);
@@ -215,7 +232,9 @@ function unknown(argument: string, head: string): string {
 
 function checkMode(given: ReadonlyMap<string, unknown>, mode: Mode): void {
   if (given.has('--live') && given.size > 1)
-    throw new Error('--live goes alone: everything else is chosen on its page');
+    throw new Error(
+      '--live cannot be combined with other options; choose the settings on the generated page',
+    );
   for (const name of given.keys()) {
     const wanted = OPTIONS[name]?.mode;
     if (
@@ -226,12 +245,12 @@ function checkMode(given: ReadonlyMap<string, unknown>, mode: Mode): void {
       continue;
     if (mode === 'pipeline')
       throw new Error(
-        `${name} does not go with --pipeline: your own pipeline is run once, with the faults that --at names`,
+        `${name} cannot be used with --pipeline, which simulates one run with the faults from --at or --script`,
       );
     throw new Error(
       mode === 'scenario'
-        ? `${name} does not go with --scenario: a story brings its own cluster and its own faults`
-        : `${name} goes with --pipeline FILE only`,
+        ? `${name} cannot be used with --scenario, which defines its own cluster and faults`
+        : `${name} requires --pipeline FILE`,
     );
   }
 }
@@ -273,7 +292,7 @@ function readMutants(text: string | undefined): string[] {
     if (names.includes(name)) continue;
     const near = suggest(name, names);
     throw new Error(
-      `--mutant ${name}: there is none of this name${near === undefined ? '.' : `, did you mean ${near}?`} Known: ${names.join(', ')}`,
+      `--mutant ${name}: unknown mutant${near === undefined ? '.' : `, did you mean ${near}?`} Known mutants: ${names.join(', ')}`,
     );
   }
   return given;
@@ -292,7 +311,8 @@ function readList(text: string | undefined): ListForm {
 }
 
 function readSeeds(seed: string | undefined, range: string | undefined): string[] {
-  if (seed !== undefined && range !== undefined) throw new Error('give either --seed or --seeds');
+  if (seed !== undefined && range !== undefined)
+    throw new Error('--seed and --seeds cannot be used together');
   if (seed === '') throw new Error('--seed needs a value');
   if (range === undefined) return [seed ?? '1'];
   const match = /^(\d+)\.\.(\d+)$/.exec(range);

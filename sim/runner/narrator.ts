@@ -25,12 +25,12 @@ export function checkPageFile(option: string, file: string): void {
     accessSync(folder, constants.W_OK);
   } catch (error) {
     throw new Error(
-      `${option} ${file}: the folder ${folder} ${(error as NodeJS.ErrnoException).code === 'ENOENT' ? 'does not exist' : 'cannot be written to'}`,
+      `${option} ${file}: the directory ${folder} ${(error as NodeJS.ErrnoException).code === 'ENOENT' ? 'does not exist' : 'is not writable'}`,
       { cause: error },
     );
   }
   if (statSync(file, { throwIfNoEntry: false })?.isDirectory() === true)
-    throw new Error(`${option} ${file}: this is a folder, expected a file`);
+    throw new Error(`${option} ${file}: expected a file, found a directory`);
 }
 
 export class Teller {
@@ -79,6 +79,6 @@ export class Teller {
     if (html === undefined || this.#recording === undefined) return;
     const page = renderPage(this.#recording.finish(this.#title, outcome));
     writeFileSync(html, page);
-    this.#print(`page      ${html} (${Math.ceil(page.length / 1024)} KiB)`);
+    this.#print(`report    ${html} (${Math.ceil(page.length / 1024)} KiB)`);
   }
 }

@@ -82,7 +82,7 @@ export function formatTotals(totals: Totals, elapsedMs = totals.wallMs): string 
   const list = violations.map(({ seed, invariant }) => `${seed} (${invariant})`).join(', ');
   return [
     `seeds ${seeds}, virtual ${(virtualMs / 3_600_000).toFixed(2)} h, wall ${(elapsedMs / 1000).toFixed(1)} s, ${Math.round(virtualMs / elapsedMs)} virtual s per wall s`,
-    `runs ${runs}, results ${results}, of items ${items}, taken over ${reused}, reruns ${reruns}, paused by clients ${clientPauses}, elections ${elections}, without a liveness phase: two cells ${split}, cornered ${cornered}; faults ${formatFaults(totals.faults)}`,
+    `runs ${runs}, results ${results}, foreach items ${items}, reused ${reused}, reruns ${reruns}, client pauses ${clientPauses}, elections ${elections}, liveness not checked: several cells ${split}, quorum lost ${cornered}; faults ${formatFaults(totals.faults)}`,
     violations.length === 0 ? 'violations none' : `violations ${violations.length}: ${list}`,
   ].join('\n');
 }

@@ -177,7 +177,7 @@ export class Simulation {
       cluster.runUntil(areFormed, FORMATION_MS, 100) ||
       this.#fail(
         'L5',
-        `no single cell after ${FORMATION_MS} ms: ${early.map((node) => `${node.name} ${node.runtime?.phase} ${node.runtime?.cell.slice(0, 8)}`).join(', ')}`,
+        `the nodes did not form one cell within ${FORMATION_MS} ms: ${early.map((node) => `${node.name} ${node.runtime?.phase} ${node.runtime?.cell.slice(0, 8)}`).join(', ')}`,
       )
     );
   }
@@ -220,7 +220,7 @@ export class Simulation {
     // happen.
     const missing = this.#options.parting === undefined ? this.#injector.neverFired() : [];
     if (missing.length > 0 && faultMs >= ALL_FAULTS_MS && this.#cluster.nodes.length > 1)
-      this.#fail('faults', `${missing.join()}: switched on, and never happened`);
+      this.#fail('faults', `${missing.join()}: the fault was enabled but never happened`);
   }
 
   #calm(): void {
@@ -276,7 +276,7 @@ export class Simulation {
     if (!blank)
       this.#fail(
         'L5',
-        `${this.#cells} cells, though everybody was in one when the faults began and no disk was lost since`,
+        `there are ${this.#cells} cells, although all nodes were in one cell when the faults began and no disk was lost`,
       );
   }
 
@@ -302,7 +302,7 @@ export class Simulation {
     for (const run of replicas[0]?.replica?.state.runs.values() ?? []) {
       const open = run.modules.filter((module) => !isFinal(module.phase));
       if (!isRunFinal(run.phase) || open.length > 0)
-        this.#fail('L2', `run ${run.runId} is ${run.phase} with ${open.length} open modules`);
+        this.#fail('L2', `run ${run.runId} is ${run.phase} with ${open.length} unfinished modules`);
     }
   }
 

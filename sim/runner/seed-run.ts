@@ -69,7 +69,7 @@ export function runSeed(
   if (args.trace === 'off') witness.printLast();
   witness.printViolation(result.violation);
   print(`options   ${options}`);
-  print(`figures   ${formatFigures(result)}`);
+  print(`stats     ${formatFigures(result)}`);
   witness.writePage(pageOutcome(result));
   print(`replay    ${title.replay} --trace`);
   return result;

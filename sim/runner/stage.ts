@@ -114,7 +114,7 @@ export class Stage {
     const present = this.#present;
     for (const node of present) cluster.bootNode(node);
     if (!cluster.runUntil(() => isFormed(cluster, present), FORMATION_MS))
-      cluster.report('L5', `no single cell after ${FORMATION_MS} ms`);
+      cluster.report('L5', `the nodes did not form one cell within ${FORMATION_MS} ms`);
     this.run(2000);
   }
 
@@ -136,7 +136,7 @@ export class Stage {
   until(what: string, done: () => boolean, withinMs = 10_000, stepMs = 0.05): void {
     if (this.cluster.runUntil(done, withinMs, stepMs)) return;
     if (this.cluster.violation !== undefined) throw new Over();
-    this.stuck(`${what} did not come within ${withinMs} ms`);
+    this.stuck(`timed out after ${withinMs} ms waiting for ${what}`);
   }
 
   /**
@@ -158,7 +158,7 @@ export class Stage {
 
   get leader(): SimNode {
     const leader = this.cluster.leader();
-    if (leader === undefined) this.stuck('nobody leads');
+    if (leader === undefined) this.stuck('there is no leader');
     return leader;
   }
 
@@ -178,7 +178,7 @@ export class Stage {
 
   nodeOf(member: MemberId): SimNode {
     const node = this.cluster.nodes.find(({ id }) => id === nodeOfMember(member));
-    if (node === undefined) this.stuck(`no node for ${member}`);
+    if (node === undefined) this.stuck(`no node has the member ID ${member}`);
     return node;
   }
 
@@ -237,7 +237,7 @@ export class Stage {
     if (!this.cluster.runUntil(leads, boundMs))
       this.cluster.report(
         'L1',
-        `none of ${names(among)} leads after ${boundMs} ms, though they could`,
+        `no leader was elected among ${names(among)} within ${boundMs} ms, although they form a quorum`,
       );
     this.run(1);
   }
@@ -309,7 +309,7 @@ export class Stage {
       this.others(this.leader).find(
         (node) => (node.incarnation?.executor.running().length ?? 0) > 0,
       );
-    this.until('a follower with work', () => busy() !== undefined);
+    this.until('a follower to run a module', () => busy() !== undefined);
     return busy() as SimNode;
   }
 }

@@ -22,7 +22,7 @@ function oneModule(): RunSpec {
 export const addedWhileDown: Scenario = {
   name: 'added-while-down',
   number: '21',
-  tells: 'a node is added while another is down; then two of three vanish',
+  tells: 'a node is added while another is down; then two of the three voters fail',
   proof: { mutants: ['joint-not-finished'], invariants: ['L4'] },
   scenery: { nodes: 4, absent: 1 },
   play(scene) {
@@ -38,7 +38,7 @@ export const addedWhileDown: Scenario = {
       'L4',
       30_000,
       () => swapped() && !scene.leader.replica!.raft.configChangePending,
-      'the new node does not take the place of the dead one',
+      'the new node did not replace the dead one',
     );
     scene.blackout([a, b]);
     scene.boot(c);
@@ -50,7 +50,7 @@ export const addedWhileDown: Scenario = {
       'L9',
       scene.cluster.init.timing.stalledMs + 5000,
       stalled,
-      `${d.name} is alone and does not say that it is stalled`,
+      `${d.name} has no quorum but does not report that it is stalled`,
     );
     let code = '';
     d.incarnation?.process.run(() =>
@@ -60,18 +60,17 @@ export const addedWhileDown: Scenario = {
         (error) => void (code = error?.code ?? 'accepted'),
       ),
     );
-    scene.demandWithin(
-      'L9',
-      35_000,
-      () => code !== '',
-      'a client of a stalled cell gets no answer',
+    scene.demandWithin('L9', 35_000, () => code !== '', 'a client of a stalled cell got no reply');
+    scene.demand(
+      'S5',
+      code === 'NO_QUORUM',
+      `a client of a stalled cell got ${code} instead of NO_QUORUM`,
     );
-    scene.demand('S5', code === 'NO_QUORUM', `a client of a stalled cell is told ${code}`);
     scene.demandNever(
       'S5',
       5000,
       () => scene.cluster.checkers.logs.history(cell).commitIndex > committed,
-      'one of three voters commits something',
+      'one of three voters committed an entry on its own',
     );
     scene.boot(a);
     scene.newLeader();

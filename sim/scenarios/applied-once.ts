@@ -9,7 +9,7 @@ import type { Scenario } from './scenario.ts';
 export const appliedOnce: Scenario = {
   name: 'applied-once',
   number: '20',
-  tells: 'restarts at writes: no entry is applied twice or skipped',
+  tells: 'nodes crash during disk writes; no entry is applied twice or skipped',
   proof: { mutants: ['dedupe-not-restored'], invariants: ['S15', 'S21', 'S23'] },
   scenery: {
     nodes: 3,
@@ -27,7 +27,7 @@ export const appliedOnce: Scenario = {
       node.onDiskWrite = () => {
         writes += 1;
       };
-      scene.until('a write', writing, 10_000, 0.1);
+      scene.until('a disk write', writing, 10_000, 0.1);
       node.onDiskWrite = undefined;
       scene.crash(node, round % 3 === 0 ? 'process' : 'power');
       scene.run(300);

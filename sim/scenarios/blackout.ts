@@ -7,7 +7,7 @@ import type { Scenario } from './scenario.ts';
 export const blackout: Scenario = {
   name: 'blackout',
   number: '2',
-  tells: 'all nodes lose power together; every acknowledged submit is there afterwards',
+  tells: 'all nodes lose power at once; every acknowledged submit survives',
   proof: { mutants: ['ack-before-commit'], invariants: ['S8', 'S21'] },
   scenery: { nodes: 5, diskMeanMs: 2 },
   play(scene) {
@@ -24,12 +24,12 @@ export const blackout: Scenario = {
       scene.demand(
         'S21',
         lost.length === 0,
-        `after the blackout nobody knows ${lost.join(' ')}, of which clients had been told`,
+        `acknowledged runs were lost in the power failure: ${lost.join(' ')}`,
       );
       scene.demand(
         'S21',
         promised.length > 0,
-        'no client had been told of a run before the power failed',
+        'scenario setup failed: no run was acknowledged before the power failed',
       );
       scene.run(1000);
     }

@@ -8,8 +8,7 @@ import type { Scenario } from './scenario.ts';
 export const blockedLeader: Scenario = {
   name: 'blocked-leader',
   number: '17',
-  tells:
-    'the main loop of the leader is blocked for seconds, then it acts on what it was asked before',
+  tells: "the leader's event loop is blocked for seconds and then handles stale requests",
   proof: { mutants: ['read-unconfirmed'], invariants: ['S23'] },
   scenery: { nodes: 5 },
   play(scene) {
@@ -24,7 +23,7 @@ export const blockedLeader: Scenario = {
     scene.cluster.resumeNode(old);
     const plans = (): boolean =>
       scene.replica(old).raft.term === term && scene.replica(old).mayPlan();
-    scene.demandNever('S25', 500, plans, `${old.name} plans in term ${term}, which is over`);
+    scene.demandNever('S25', 500, plans, `${old.name} planned in term ${term}, which has ended`);
     scene.demandAllIsWell(workload);
   },
 };

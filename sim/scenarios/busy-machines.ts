@@ -12,10 +12,10 @@ export const busyMachines: Scenario = {
   name: 'busy-machines',
   number: 'near',
   tells:
-    'each node in turn is kept from its processor for more than half an election timeout, again and again: one leads all the while',
+    'each node in turn is starved of CPU for over half an election timeout; the leader does not change',
   proof: {
     argument:
-      'Without a difference between a clock that stood still and a turn that came late, all three resign in turn, each may not stand for a while, and nobody leads.',
+      'If nodes could not distinguish a late turn from a stopped clock, all three would resign in turn and hold off campaigning, leaving no leader.',
   },
   scenery: { nodes: 3 },
   play(scene) {
@@ -33,13 +33,14 @@ export const busyMachines: Scenario = {
     scene.demand(
       'L1',
       scene.replica(leader).raft.term === term && scene.leader === leader,
-      () => `${leader.name} no longer leads: term ${scene.replica(leader).raft.term}, was ${term}`,
+      () =>
+        `${leader.name} lost leadership: the term changed from ${term} to ${scene.replica(leader).raft.term}`,
     );
     scene.demandSuccess(key, 1000);
     scene.demand(
       'S20',
       scene.executionsOf(key).every(({ end }) => end !== 'stopped'),
-      'an effectful module was killed although its node was only late',
+      'an effectful module was killed although its node was only delayed',
     );
     scene.demandAllIsWell(workload);
   },

@@ -8,11 +8,10 @@ import type { Scenario } from './scenario.ts';
 export const cableForAMoment: Scenario = {
   name: 'cable-for-a-moment',
   number: 'near',
-  tells:
-    'two machines that went on apart see each other for a moment: what only one may do waits on',
+  tells: 'two partitioned nodes reconnect only briefly; exclusive modules keep waiting',
   proof: {
     argument:
-      'Effectful modules are under way at the one that led, and the checker of S20 sees when the other one begins them.',
+      'Effectful modules are running on the old leader, so the S20 checker would detect the other node starting them.',
   },
   scenery: { nodes: 2, takeover: 'two' },
   play(scene) {

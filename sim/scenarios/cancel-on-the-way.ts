@@ -9,7 +9,7 @@ import { beginToMeet, demandOneCell, twoClusters } from './two-clusters.ts';
 export const cancelOnTheWay: Scenario = {
   name: 'cancel-on-the-way',
   number: 'near',
-  tells: 'a cancel that is under way while two clusters become one hits no other run',
+  tells: 'a cancel that is in flight during a merge does not hit another run',
   proof: { mutants: ['number-outlives-cell'], invariants: ['S44'] },
   scenery: { nodes: 2, absent: 1, slots: 1, takeover: 'two' },
   play(scene) {
@@ -23,7 +23,7 @@ export const cancelOnTheWay: Scenario = {
     scene.run(100);
     const { number } = scene.runOf(ours![10]!, junior.leader)!;
     beginToMeet(scene, junior);
-    scene.until('the end of the cell', () => junior.leader.replica?.state.closedFor !== '');
+    scene.until('the merge source to close', () => junior.leader.replica?.state.closedFor !== '');
     const { process, runtime } = junior.leader.incarnation!;
     process.run(() =>
       runtime.write({ type: 'cancel', run: number, reason: 'not wanted' }, () => undefined),
@@ -31,6 +31,6 @@ export const cancelOnTheWay: Scenario = {
     demandOneCell(scene);
     scene.run(5000);
     const hit = theirs!.find((key) => scene.runOf(key, senior.leader)?.phase === 'cancelled');
-    scene.demand('S44', hit === undefined, `${hit} was cancelled in the place of another run`);
+    scene.demand('S44', hit === undefined, `${hit} was cancelled instead of the intended run`);
   },
 };

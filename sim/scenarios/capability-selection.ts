@@ -12,10 +12,11 @@ import type { Scenario } from './scenario.ts';
 export const capabilitySelection: Scenario = {
   name: 'capability-selection',
   number: 'work 8',
-  tells: 'modules go to machines that have what they require, and wait until there is one',
+  tells:
+    'modules run only on nodes that meet their requirements, and wait until such a node exists',
   proof: {
     argument:
-      'Every execution is looked up in the ledger, where the node stands on which it really ran; a module that nobody can execute is demanded to wait.',
+      'The ledger records the node on which each execution really ran, and the scenario asserts that a module without a suitable node waits.',
   },
   scenery: { nodes: 6, absent: 3 },
   play(scene) {
@@ -46,14 +47,14 @@ export const capabilitySelection: Scenario = {
     scene.demand(
       'S19',
       executions('sign').length === 0,
-      'a module that requires darwin was executed on something else',
+      'a module that requires darwin ran on another OS',
     );
     scene.demand(
       'L2',
       executions('train').length === 3 &&
         executions('encode').length === 3 &&
         executions('any').length === 3,
-      'modules that could be executed were not',
+      'modules did not run although a suitable node was available',
     );
     scene.boot(mac);
     scene.demandSuccess(key, 20_000);
@@ -66,7 +67,7 @@ export const capabilitySelection: Scenario = {
       scene.demand(
         'S19',
         executions(name).every((one) => one.node === node.id),
-        `${name} was executed on a machine without what it requires`,
+        `${name} ran on a node that does not meet its requirements`,
       );
     scene.demandAllIsWell(workload);
   },

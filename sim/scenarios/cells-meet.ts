@@ -10,7 +10,7 @@ import { beginToMeet, demandOneCell, twoClusters } from './two-clusters.ts';
 export const cellsMeet: Scenario = {
   name: 'cells-meet',
   number: '22',
-  tells: 'two clusters with runs meet, are cut in the middle of it, and become one',
+  tells: 'two clusters with runs start to merge, are partitioned midway, and merge later',
   proof: { mutants: ['move-not-taken-back'], invariants: ['L9'] },
   scenery: { nodes: 5, absent: 2, takeover: 'two' },
   play(scene) {
@@ -32,7 +32,7 @@ export const cellsMeet: Scenario = {
       'L9',
       5000,
       () => scene.runIdOf(alone) !== undefined,
-      'the junior cell takes no runs, though the senior one has vanished',
+      'the merge source accepts no runs although the merge target has disappeared',
     );
     scene.healAll();
     demandOneCell(scene);

@@ -10,10 +10,10 @@ import type { Scenario } from './scenario.ts';
 export const clonedDirectory: Scenario = {
   name: 'cloned-directory',
   number: 'near',
-  tells: 'the data directory of a voter is copied to a second machine, and both run',
+  tells: "a voter's data directory is copied to a second machine, and both nodes run",
   proof: {
     argument:
-      'A copy that spoke as the member whose disk it was, from another machine, would give a second vote: it is demanded never to, and to become a member of its own.',
+      'A copy that acted as the original member would cast a second vote. The scenario asserts that it never does, and that it joins as a new member.',
   },
   scenery: { nodes: 5, absent: 1 },
   play(scene) {
@@ -26,7 +26,10 @@ export const clonedDirectory: Scenario = {
     scene.cluster.checkers.watch({
       raftSent: (node, { from, message }) => {
         if (from === member && node.id !== b.id)
-          scene.cluster.report('S11', `${node.name} sends a ${message.type} as ${member}`);
+          scene.cluster.report(
+            'S11',
+            `${node.name} sent a ${message.type} message as member ${member}`,
+          );
       },
     });
     const own = (node: SimNode): boolean =>
@@ -37,7 +40,7 @@ export const clonedDirectory: Scenario = {
       'L4',
       40_000,
       () => own(fresh),
-      `${fresh.name}, which got a copy, is no member of its own`,
+      `${fresh.name} did not join as a new member after it got a copied disk`,
     );
     const other = scene.others(a, b, fresh)[0]!;
     const before = scene.member(other);
@@ -47,7 +50,7 @@ export const clonedDirectory: Scenario = {
       'L4',
       60_000,
       () => own(other) && scene.member(other) !== before,
-      `${other.name}, which got a copy, is no member of its own`,
+      `${other.name} did not join as a new member after it got a copied disk`,
     );
     scene.demandAllIsWell(workload);
   },

@@ -59,7 +59,7 @@ function playSeed(args: MainArguments, scenario: Scenario, seed: string, print: 
   const started = performance.now();
   const played = play(tells ? teller : undefined);
   const { violation, cluster } = played;
-  const figures = `${scenario.name} seed ${seed}: ${violation === undefined ? 'ends well' : `✗ ${violation.invariant}`}, virtual ${(cluster.kernel.now / 1000).toFixed(1)} s, wall ${((performance.now() - started) / 1000).toFixed(2)} s, trace hash ${cluster.kernel.hash.digest()}`;
+  const figures = `${scenario.name} seed ${seed}: ${violation === undefined ? 'passed' : `✗ ${violation.invariant}`}, virtual ${(cluster.kernel.now / 1000).toFixed(1)} s, wall ${((performance.now() - started) / 1000).toFixed(2)} s, trace hash ${cluster.kernel.hash.digest()}`;
   if (violation === undefined) {
     print(figures);
     if (tells) teller.writePage(outcomeOf(played, figures));

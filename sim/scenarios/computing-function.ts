@@ -14,10 +14,10 @@ const CALLS = 12;
 export const computingFunction: Scenario = {
   name: 'computing-function',
   number: 'near 17',
-  tells: 'a registered function holds the event loop of its node for 15 s: it is called once',
+  tells: "a registered function blocks its node's event loop for 15 s and is called only once",
   proof: {
     argument:
-      'a node that is silent for so long loses its session, and others begin what it has, unless its silence is explained',
+      'A node that is silent for this long would lose its session, and other nodes would restart its functions, unless the leader can tell that it is only busy.',
   },
   scenery: { nodes: 5 },
   play(scene) {
@@ -35,7 +35,7 @@ export const computingFunction: Scenario = {
       scene.run(500);
       const node = find();
       const computes = scene.executionsOf(key).some((execution) => execution.node === node.id);
-      scene.demand('L3', computes, `${node.name} calls no function`);
+      scene.demand('L3', computes, `scenario setup failed: ${node.name} is not running a function`);
       scene.cluster.pauseNode(node);
       scene.run(COMPUTES_MS);
       scene.cluster.resumeNode(node);
@@ -55,7 +55,7 @@ export const computingFunction: Scenario = {
       'L3',
       10_000,
       () => lost.length > 0 && scene.executionsOf(key).length === CALLS + lost.length,
-      `what ${worker.name} computed when it lost power is not begun by others`,
+      `the functions that ${worker.name} was running when it lost power were not restarted on other nodes`,
     );
     scene.demandSuccess(key, 40_000);
     scene.demandAllIsWell(workload, new Map([[worker, 'dead']]));

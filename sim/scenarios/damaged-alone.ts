@@ -10,7 +10,7 @@ import type { Scenario } from './scenario.ts';
 export const damagedAlone: Scenario = {
   name: 'damaged-alone',
   number: 'near',
-  tells: 'a bit flips in the log of the only voter, beside which an empty node is started',
+  tells: "a bit flips in the only voter's log, and an empty node starts beside it",
   proof: { mutants: ['damage-forgotten'], invariants: ['S37'] },
   scenery: { nodes: 2, absent: 1 },
   play(scene) {
@@ -27,14 +27,14 @@ export const damagedAlone: Scenario = {
       'L1',
       60_000,
       () => scene.cluster.leader([fresh])?.replica?.mayPlan() === true,
-      `${fresh.name} does not begin a cell of its own beside a node that cannot`,
+      `${fresh.name} did not bootstrap its own cell beside the damaged node`,
     );
     scene.run(40_000);
     const after = [...voter.disk.syncedImage()].map(([name, bytes]) => [name, bytes.join()]);
     scene.demand(
       'S37',
       JSON.stringify(after) === JSON.stringify(before) && voter.runtime?.phase === 'damaged',
-      `${voter.name} is ${voter.runtime?.phase}, and its damaged log is not as it was`,
+      `${voter.name} must stay in phase damaged and leave its log untouched; its phase is ${voter.runtime?.phase}`,
     );
   },
 };

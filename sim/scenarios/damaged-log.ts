@@ -10,8 +10,7 @@ import type { Scenario } from './scenario.ts';
 export const damagedLog: Scenario = {
   name: 'damaged-log',
   number: '5',
-  tells:
-    'a flipped bit and a missing piece in the middle of two logs: they do not vote, they come back as new members',
+  tells: 'two logs are damaged in the middle; their nodes do not vote and rejoin as new members',
   proof: { mutants: ['damage-cut'], invariants: ['S5'] },
   scenery: { nodes: 5, storage: { segmentBytes: 2000, snapshotEntries: 100_000 } },
   play(scene) {
@@ -28,7 +27,7 @@ export const damagedLog: Scenario = {
       scene.demand(
         'S5',
         node.runtime?.host.damaged !== undefined,
-        `${node.name} does not notice that its log is damaged`,
+        `${node.name} did not detect that its log is damaged`,
       );
     const elected = (): boolean =>
       [b, c, ...rest].some((node) => node.replica?.raft.role === 'leader');
@@ -36,7 +35,7 @@ export const damagedLog: Scenario = {
       'S3',
       6000,
       elected,
-      'two whole logs of five elect a leader with the votes of damaged ones',
+      'two intact voters of five elected a leader with the votes of damaged nodes',
     );
     scene.healAll();
     scene.newLeader();
@@ -48,7 +47,7 @@ export const damagedLog: Scenario = {
       60_000,
       back,
       () =>
-        `damaged nodes are no members again: ${[b, c].map(({ name, runtime }) => `${name} ${runtime?.phase}`).join(', ')}`,
+        `the damaged nodes did not rejoin as members: ${[b, c].map(({ name, runtime }) => `${name} ${runtime?.phase}`).join(', ')}`,
     );
     scene.demandAllIsWell(workload);
   },

@@ -28,14 +28,14 @@ function raiseTerm(scene: Scene, node: SimNode): void {
   scene.demand(
     'L10',
     scene.replica(node).raft.term > scene.replica(scene.newLeader()).raft.term,
-    'the story needs a node with a higher term',
+    'scenario setup failed: the partitioned node does not have a higher term',
   );
 }
 
 export const demotedNode: Scenario = {
   name: 'demoted-node',
   number: '23',
-  tells: 'removed and demoted nodes with a higher term do not go on deposing leaders',
+  tells: 'removed and demoted nodes with a higher term do not keep deposing leaders',
   proof: { mutants: ['removed-accepted'], invariants: ['L10'] },
   scenery: { nodes: 5 },
   play(scene) {
@@ -46,7 +46,7 @@ export const demotedNode: Scenario = {
       replica.changeConfig(scene.members(a, b, c), scene.members(y), scene.members(x)),
     );
     scene.until(
-      'it is removed',
+      'the member to be removed',
       () =>
         scene.replica(a).config.removed.includes(scene.member(x)) &&
         !scene.replica(a).raft.configChangePending,
@@ -70,7 +70,7 @@ export const demotedNode: Scenario = {
       }),
     );
     scene.healAll();
-    scene.demandNever('L10', 8000, deposed, `${x.name}, which was removed, deposes the leader`);
+    scene.demandNever('L10', 8000, deposed, `the removed node ${x.name} deposed the leader`);
 
     const leader = scene.newLeader();
     const { config } = scene.replica(leader);
@@ -92,7 +92,7 @@ export const demotedNode: Scenario = {
       'L10',
       8000,
       () => scene.replica(settled).raft.term !== now,
-      `${demoted.name}, which has no vote any more, goes on deposing leaders`,
+      `the demoted node ${demoted.name} keeps deposing leaders`,
     );
 
     const evicted = scene.others(settled).find((node) => node.runtime?.host.isMember === true)!;
@@ -108,7 +108,7 @@ export const demotedNode: Scenario = {
       'L4',
       20_000,
       back,
-      `${evicted.name} was evicted while it was connected, and is no member again`,
+      `${evicted.name} was evicted while connected and did not rejoin as a member`,
     );
     scene.demandAllIsWell(workload);
   },

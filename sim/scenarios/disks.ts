@@ -17,7 +17,7 @@ export function flipLog(scene: Stage, node: SimNode): void {
     scanSegment(reader.read(file), undefined).frames.map(({ offset }) => ({ file, offset })),
   );
   const frame = frames[Math.floor(frames.length / 2)]!;
-  scene.cluster.line(node.name, `a bit flips in ${frame.file} at ${frame.offset}`);
+  scene.cluster.line(node.name, `a bit flips in ${frame.file} at offset ${frame.offset}`);
   scene.cluster.diskLost(node);
   // The offset skips the frame header and hits the payload.
   node.disk.flipBit(frame.file, frame.offset + 40, 3);
@@ -32,7 +32,7 @@ export function truncateLog(scene: Stage, node: SimNode): void {
   const bytes = image.get(file)!;
   scene.cluster.line(
     node.name,
-    `${file} is cut after ${Math.floor(bytes.length / 2)} of ${bytes.length} bytes`,
+    `${file} is truncated to ${Math.floor(bytes.length / 2)} of ${bytes.length} bytes`,
   );
   scene.cluster.diskLost(node);
   image.set(file, bytes.subarray(0, Math.floor(bytes.length / 2)));
@@ -42,7 +42,7 @@ export function truncateLog(scene: Stage, node: SimNode): void {
 /** Cuts the node's power and deletes its identity file, as a cleanup job for old files might. */
 export function loseIdentity(scene: Stage, node: SimNode): void {
   scene.crash(node, 'power');
-  scene.cluster.line(node.name, `the file ${IDENTITY_FILE} is gone`);
+  scene.cluster.line(node.name, `the file ${IDENTITY_FILE} is deleted`);
   const image = new Map(node.disk.syncedImage());
   image.delete(IDENTITY_FILE);
   node.disk.platter.restore(image);

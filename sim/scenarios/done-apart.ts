@@ -11,7 +11,7 @@ export const doneApart: Scenario = {
   name: 'done-apart',
   number: 'near',
   tells:
-    'effectful items behind a condition were done on one side of a cut, and are not done again',
+    'conditional effectful items that ran on one side of a partition do not run again after the merge',
   proof: { mutants: ['effects-not-taken'], invariants: ['S43'] },
   scenery: { nodes: 2, takeover: 'two' },
   play(scene) {

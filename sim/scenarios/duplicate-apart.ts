@@ -8,7 +8,7 @@ import type { Scenario } from './scenario.ts';
 export const duplicateApart: Scenario = {
   name: 'duplicate-apart',
   number: 'near',
-  tells: 'duplicates share their idempotency keys, and a live one gives way to one that succeeded',
+  tells: 'duplicate runs share their idempotency keys, and a live one yields to one that succeeded',
   proof: { mutants: ['live-duplicate-continues'], invariants: ['S50'] },
   scenery: TWO_NODES,
   play(scene) {
@@ -22,7 +22,15 @@ export const duplicateApart: Scenario = {
     merge(scene);
     const { runs, requests } = scene.replica(scene.leader).state;
     const answer = runs.get(requests.get('waits')!.run);
-    scene.demand('S50', answer?.phase === 'succeeded', 'the key leads to the cancelled duplicate');
-    scene.demand('S50', scene.executionsOf('waits').length === 0, 'the duplicate has run');
+    scene.demand(
+      'S50',
+      answer?.phase === 'succeeded',
+      'the request key resolves to the cancelled duplicate',
+    );
+    scene.demand(
+      'S50',
+      scene.executionsOf('waits').length === 0,
+      'the cancelled duplicate was executed',
+    );
   },
 };

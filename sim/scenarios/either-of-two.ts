@@ -8,8 +8,7 @@ import type { Scenario } from './scenario.ts';
 export const eitherOfTwo: Scenario = {
   name: 'either-of-two',
   number: 'near',
-  tells:
-    'two machines, either dies in the middle of a run: the other one goes on, and takes it back',
+  tells: 'either of two nodes dies during a run; the other takes over and later readmits it',
   proof: { mutants: ['nobody-goes-on'], invariants: ['L3'] },
   scenery: { nodes: 2, takeover: 'two' },
   play(scene) {
@@ -32,7 +31,7 @@ export const eitherOfTwo: Scenario = {
         'L3',
         20_000,
         () => scene.cluster.checkers.claims.claims > claims,
-        `nothing is claimed 20 s after the death of ${gone.name}`,
+        `no module was claimed within 20 s after ${gone.name} died`,
       );
       scene.demandSuccess(key, 60_000);
       scene.boot(gone);
@@ -40,7 +39,7 @@ export const eitherOfTwo: Scenario = {
         'L5',
         30_000,
         () => gone.runtime?.cell === stays.runtime?.cell && gone.runtime?.phase === 'member',
-        `${gone.name} does not come back into the cell of ${stays.name}`,
+        `${gone.name} did not rejoin the cell of ${stays.name}`,
       );
       scene.run(10_000);
     }

@@ -16,7 +16,9 @@ export function failoverMs(init: SteadyInit, how: CrashKind | 'pause'): number {
   else cluster.crashNode(leader, how);
   const count = claims.claims;
   if (!cluster.runUntil(() => claims.claims > count, 30_000, 1))
-    throw new Error(`no claim: ${cluster.violation?.message ?? 'within 30 s'}`);
+    throw new Error(
+      `no claim after the failover: ${cluster.violation?.message ?? 'timed out after 30 s'}`,
+    );
   return cluster.kernel.now - before;
 }
 
@@ -27,10 +29,13 @@ export function transferMs(init: SteadyInit, busy: boolean): { readonly electedM
   const leader = leaderOf(cluster);
   const target = leader.replica?.config.voters.find((member) => member !== leader.replica?.self);
   const next = cluster.nodes.find((node) => node.replica?.self === target);
-  if (target === undefined || next === undefined) throw new Error('nobody to hand over to');
+  if (target === undefined || next === undefined)
+    throw new Error('there is no other voter to transfer leadership to');
   const before = cluster.kernel.now;
   leader.incarnation?.process.run(() => leader.replica?.transfer(target));
   if (!cluster.runUntil(() => next.replica?.raft.role === 'leader', 5000, 0.1))
-    throw new Error(`no transfer: ${cluster.violation?.message ?? 'within 5 s'}`);
+    throw new Error(
+      `the leadership transfer failed: ${cluster.violation?.message ?? 'timed out after 5 s'}`,
+    );
   return { electedMs: cluster.kernel.now - before };
 }

@@ -11,10 +11,10 @@ import type { Scenario } from './scenario.ts';
 export const flippedSnapshot: Scenario = {
   name: 'flipped-snapshot',
   number: '4',
-  tells: 'a bit flips in the snapshot of one node, and the leader dies at that moment',
+  tells: "a bit flips in one node's snapshot just as the leader dies",
   proof: {
     argument:
-      'The check sum of a snapshot is all that stands between its node and a wrong state. A node that went on with it would speak as the old member, which is demanded never to happen.',
+      "Only the snapshot's checksum protects its node from a wrong state. A node that used the snapshot would act as its old member, and the scenario asserts that this never happens.",
   },
   scenery: {
     nodes: 5,
@@ -29,21 +29,21 @@ export const flippedSnapshot: Scenario = {
       const { segments, snapshots } = listStorage(imageReader(b.disk.syncedImage()));
       return snapshots.length > 0 && (segments[0]?.sequence ?? 0) > 1;
     };
-    scene.until('a snapshot that is needed', needed, 20_000, 50);
+    scene.until('a snapshot with a compacted log', needed, 20_000, 50);
     const member = scene.member(b);
     const count = flipSnapshots(scene, b);
-    scene.demand('S5', count > 0, 'the story needs a snapshot');
+    scene.demand('S5', count > 0, 'scenario setup failed: the node has no snapshot');
     scene.demandSilence(member, 'its snapshot is damaged');
     scene.crash(a, 'power');
     scene.boot(b);
     scene.demand(
       'S5',
       b.runtime?.host.damaged !== undefined,
-      `${b.name} does not notice that its snapshot is damaged`,
+      `${b.name} did not detect that its snapshot is damaged`,
     );
     scene.newLeader(rest);
     const back = (): boolean => b.runtime?.host.isMember === true && scene.member(b) !== member;
-    scene.demandWithin('L4', 40_000, back, `${b.name} is no member again`);
+    scene.demandWithin('L4', 40_000, back, `${b.name} did not rejoin as a new member`);
     scene.boot(a);
     scene.demandAllIsWell(workload);
   },

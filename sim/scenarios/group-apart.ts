@@ -5,7 +5,7 @@ import type { Scenario } from './scenario.ts';
 export const groupApart: Scenario = {
   name: 'group-apart',
   number: 'near',
-  tells: 'after a merge, a run of a concurrency group waits for the older one of the other side',
+  tells: 'after a merge, a run waits for an older run of its concurrency group from the other side',
   proof: { mutants: ['imported-run-goes-last'], invariants: ['S49'] },
   scenery: TWO_NODES,
   play(scene) {
@@ -18,6 +18,10 @@ export const groupApart: Scenario = {
     scene.demandSuccess(newer, 30_000);
     const lastEnd = Math.max(...scene.executionsOf(older).map(({ endedAt }) => endedAt));
     scene.demand('S49', scene.runOf(older)?.phase === 'succeeded', 'the older run did not succeed');
-    scene.demand('S49', scene.executionsOf(newer)[0]!.startedAt >= lastEnd, 'the runs overlap');
+    scene.demand(
+      'S49',
+      scene.executionsOf(newer)[0]!.startedAt >= lastEnd,
+      'two runs of one concurrency group overlapped',
+    );
   },
 };

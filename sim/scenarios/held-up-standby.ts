@@ -8,7 +8,7 @@ import type { Scenario } from './scenario.ts';
 export const heldUpStandby: Scenario = {
   name: 'held-up-standby',
   number: 'near',
-  tells: 'the second of two machines is held up for 20 s, and takes nothing from the first one',
+  tells: 'the standby of two nodes is paused for 20 s and does not take over',
   proof: { mutants: ['held-up-goes-on'], invariants: ['L5'] },
   scenery: { nodes: 2, takeover: 'two' },
   play(scene) {
@@ -26,7 +26,11 @@ export const heldUpStandby: Scenario = {
     scene.run(500);
     scene.healAll();
     scene.run(5000);
-    scene.demand('L5', first.runtime?.cell === before, 'the second one has taken over');
+    scene.demand(
+      'L5',
+      first.runtime?.cell === before,
+      'the standby took over although the leader was healthy',
+    );
     scene.demandSuccess(key, 60_000);
   },
 };

@@ -8,7 +8,7 @@ import type { Scenario } from './scenario.ts';
 export const hubChained: Scenario = {
   name: 'hub-chained',
   number: '14',
-  tells: 'a chain of three: the one at the end does not depose the leader at the other end',
+  tells: 'three nodes form a chain; the far end does not depose the leader',
   proof: { mutants: ['no-prevote'], invariants: ['L10'] },
   scenery: { nodes: 3 },
   play(scene) {

@@ -9,7 +9,7 @@ export const hubConstrained: Scenario = {
   name: 'hub-constrained',
   number: '14',
   tells:
-    'the hub lacks entries and nobody else reaches a majority: no leader before no loss, and one link more is enough',
+    'only a node that lacks entries reaches a majority; there is no leader until one more link heals',
   proof: { mutants: ['vote-without-log-check'], invariants: ['S3'] },
   scenery: { nodes: 5 },
   play(scene) {
@@ -25,7 +25,7 @@ export const hubConstrained: Scenario = {
       'S3',
       6000,
       () => scene.replica(hub).raft.role === 'leader',
-      'the hub leads without what was committed',
+      'the hub became leader although it lacks committed entries',
     );
     scene.heal(b, c);
     scene.run(4000);

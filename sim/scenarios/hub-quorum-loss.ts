@@ -8,8 +8,7 @@ import type { Scenario } from './scenario.ts';
 export const hubQuorumLoss: Scenario = {
   name: 'hub-quorum-loss',
   number: '14',
-  tells:
-    'every node sees one hub only: it must lead, and the leader without a majority must let go',
+  tells: 'all nodes reach only one hub; the old leader steps down and the hub is elected',
   proof: { mutants: ['no-check-quorum'], invariants: ['L1'] },
   scenery: { nodes: 5 },
   play(scene) {
@@ -25,7 +24,7 @@ export const hubQuorumLoss: Scenario = {
     scene.demand(
       'L1',
       scene.leader === hub && scene.replica(hub).raft.term === term,
-      'the only node with a majority does not stay leader',
+      'the only node that reaches a majority did not stay leader',
     );
     scene.healAll();
     scene.demandAllIsWell(workload);

@@ -8,7 +8,7 @@ import type { Scenario } from './scenario.ts';
 export const hundredConcurrent: Scenario = {
   name: 'hundred-concurrent',
   number: 'work 4',
-  tells: 'a hundred and ten modules at once, and one that waits for all of them',
+  tells: '110 modules run at once, and one module per run waits for the others',
   proof: { mutants: ['claim-before-needs'], invariants: ['S19'] },
   scenery: { nodes: 5, slots: 24 },
   play(scene) {
@@ -27,7 +27,12 @@ export const hundredConcurrent: Scenario = {
       [...scene.cluster.ledger.records()].filter(({ end }) => end === 'running').length;
     let most = 0;
     const hundred = (): boolean => (most = Math.max(most, running())) >= 100;
-    scene.demandWithin('L2', 3000, hundred, () => `at most ${most} modules ran at once`);
+    scene.demandWithin(
+      'L2',
+      3000,
+      hundred,
+      () => `expected 100 modules to run at once, but the maximum was ${most}`,
+    );
     for (const key of keys) scene.demandSuccess(key, 20_000);
     for (const key of keys) {
       const executions = scene.executionsOf(key);
@@ -35,13 +40,13 @@ export const hundredConcurrent: Scenario = {
       scene.demand(
         'S18',
         executions.length === 11,
-        `${executions.length} executions of eleven modules`,
+        `expected 11 executions for 11 modules, found ${executions.length}`,
       );
       scene.demand(
         'S19',
         last?.name === 'last' &&
           executions.every((one) => one === last || one.endedAt <= last.startedAt),
-        'the last module did not wait for the others',
+        'the last module did not wait for its dependencies',
       );
     }
     scene.demandAllIsWell(workload);

@@ -8,7 +8,7 @@ import type { Scenario } from './scenario.ts';
 export const hungDisk: Scenario = {
   name: 'hung-disk',
   number: '16',
-  tells: 'the disk of the leader hangs while its heartbeats go on',
+  tells: "the leader's disk hangs while it keeps sending heartbeats",
   proof: { mutants: ['disk-watchdog-off'], invariants: ['L1'] },
   scenery: { nodes: 5 },
   play(scene) {
@@ -27,22 +27,22 @@ export const hungDisk: Scenario = {
       'L1',
       diskStallMs + 3 * electionMs + 1000,
       another,
-      `${leader.name} still leads though its disk hangs`,
+      `${leader.name} is still leader although its disk hangs`,
     );
     scene.demandWithin(
       'L9',
       5000,
       workload.probe(others[0]!),
-      'a submit is not answered while one disk hangs',
+      'a submit was not answered while one disk hung',
     );
     scene.demandNever(
       'L1',
       5000,
       () => scene.replica(leader).raft.role === 'leader',
-      `${leader.name} leads again though its disk hangs`,
+      `${leader.name} became leader again although its disk hangs`,
     );
     leader.diskFault = undefined;
-    scene.until('the disk is well', () => scene.cluster.kernel.now > hangsUntil, 20_000, 10);
+    scene.until('the disk to recover', () => scene.cluster.kernel.now > hangsUntil, 20_000, 10);
     scene.run(1000);
     scene.demandAllIsWell(workload);
   },

@@ -5,13 +5,15 @@ import { demandReleased, keepsLog, twoClusters } from './two-clusters.ts';
 export const joinAsWorker: Scenario = {
   name: 'join-as-worker',
   number: 'near',
-  tells: 'a node joins a large cluster and gets no log: it removes the old one after a minute',
-  proof: { argument: 'The story waits until the kept log is there, and then until it is gone.' },
+  tells: 'a node joins a large cluster as a worker and deletes its previous log after a minute',
+  proof: {
+    argument: 'The scenario waits until the previous log exists, and then until it is deleted.',
+  },
   scenery: { nodes: 8, absent: 1, takeover: 'two' },
   play(scene) {
     const { junior } = twoClusters(scene);
     scene.healAll();
-    scene.until('the old log being kept', () => keepsLog(junior.leader), 20_000, 10);
+    scene.until('the previous log to be set aside', () => keepsLog(junior.leader), 20_000, 10);
     demandReleased(scene, 70_000);
   },
 };

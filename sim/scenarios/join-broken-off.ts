@@ -16,7 +16,7 @@ export const joinBrokenOff: Scenario = {
   name: 'join-broken-off',
   number: 'near',
   tells:
-    'the network fails after a merge, before the joining node has the new log: it continues from the old one',
+    'the network fails after a merge, before the joining node has the new log; it continues from the old one',
   proof: { mutants: ['previous-log-wiped'], invariants: ['S37'] },
   scenery: { nodes: 2, absent: 1, slots: 2, takeover: 'always' },
   play(scene) {
@@ -29,7 +29,7 @@ export const joinBrokenOff: Scenario = {
     beginToMeet(scene, junior);
     const hasClosed = (): boolean =>
       [...scene.replica(senior.leader).state.kin.rivals.values()].some(({ over }) => over);
-    scene.until('the end of the merge', hasClosed);
+    scene.until('the merge to finish', hasClosed);
     scene.isolate(joiner);
     losePowerWhileWriting(scene, joiner);
     scene.run(10_000);
@@ -39,7 +39,7 @@ export const joinBrokenOff: Scenario = {
       'S37',
       30_000,
       () => scene.runOf(keys[1]!, joiner)?.phase === 'succeeded',
-      `${joiner.name} does not finish the run that it had accepted`,
+      `${joiner.name} did not finish the run that it had accepted`,
     );
     scene.run(30_000);
     scene.healAll();

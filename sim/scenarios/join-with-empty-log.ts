@@ -9,8 +9,7 @@ import { demandReleased, twoClusters } from './two-clusters.ts';
 export const joinWithEmptyLog: Scenario = {
   name: 'join-with-empty-log',
   number: 'near',
-  tells:
-    'the merge target dies when the joining node has created its new log, which is still empty',
+  tells: "the merge target dies while the joining node's new log is still empty",
   proof: { mutants: ['previous-log-released-early'], invariants: ['S37'] },
   scenery: { nodes: 2, absent: 1, takeover: 'two' },
   play(scene) {
@@ -20,7 +19,12 @@ export const joinWithEmptyLog: Scenario = {
     scene.run(100);
     const target = scene.replica(senior.leader).cell;
     scene.healAll();
-    scene.until('the new log', () => joiner.replica?.cell === target, 20_000, 0.2);
+    scene.until(
+      'the joining node to create its new log',
+      () => joiner.replica?.cell === target,
+      20_000,
+      0.2,
+    );
     scene.isolate(joiner);
     scene.crash(senior.leader, 'power');
     scene.demandTakeover(joiner);

@@ -19,7 +19,7 @@ const RUN_BYTES = MODULES * BALLASTS_PER_MODULE * BALLAST_LENGTH;
 export const largeRun: Scenario = {
   name: 'large-run',
   number: 'near',
-  tells: 'a run of 9 MB is submitted through a follower and merges, over a slow link',
+  tells: 'a 9 MB run is submitted through a follower and then merged, over a slow link',
   proof: { mutants: ['no-back-pressure'], invariants: ['L14'] },
   scenery: { nodes: 2, takeover: 'two', network: { bytesPerMs: 2000 } },
   play(scene) {
@@ -30,10 +30,15 @@ export const largeRun: Scenario = {
       scene.demand(
         'L14',
         sentBytes() - before < 1.1 * RUN_BYTES,
-        `${second.name} sent ${sentBytes() - before} bytes for a run of ${RUN_BYTES}`,
+        `${second.name} sent ${sentBytes() - before} bytes for a run of ${RUN_BYTES} bytes`,
       );
     const key = scene.submit(largeModules(), { node: second });
-    scene.demandWithin('L2', 20_000, () => scene.runIdOf(key) !== undefined, 'it is not accepted');
+    scene.demandWithin(
+      'L2',
+      20_000,
+      () => scene.runIdOf(key) !== undefined,
+      'the large run was not accepted',
+    );
     demandSentOnce(0);
     scene.demandSuccess(key, 20_000);
     scene.run(1000);
@@ -51,24 +56,24 @@ export const largeRun: Scenario = {
       'L12',
       20_000,
       () => isShown(first) && isShown(second),
-      'the status of both sides does not show the merge',
+      'the merge does not appear in the status of both sides',
     );
     scene.demandWithin(
       'L12',
       30_000,
       () => first.runtime?.cell === second.runtime?.cell,
-      'they do not become one cluster',
+      'the two sides did not merge into one cell',
     );
     scene.demand(
       'L14',
       mergedBytes() > RUN_BYTES && mergedBytes() < 1.1 * RUN_BYTES,
-      `the merge took ${mergedBytes()} bytes for a run of ${RUN_BYTES}`,
+      `the merge sent ${mergedBytes()} bytes for a run of ${RUN_BYTES} bytes`,
     );
     scene.demandSuccess(other, 20_000);
     scene.demand(
       'L12',
       [first, second].every(({ runtime }) => mergeViews(runtime!).length === 0),
-      'the merge is still shown',
+      'the status still shows the merge after it has finished',
     );
   },
 };

@@ -9,10 +9,10 @@ import type { Scenario } from './scenario.ts';
 export const largeSnapshot: Scenario = {
   name: 'large-snapshot',
   number: 'near',
-  tells: 'a snapshot that takes seconds to travel holds up neither heartbeats nor clients',
+  tells: 'a snapshot that takes seconds to transfer delays neither heartbeats nor clients',
   proof: {
     argument:
-      'On one stream with the heartbeats the snapshot would make followers elect another leader, which L10 notices; a snapshot that is never whole leaves the follower behind, which is demanded to end.',
+      'If the snapshot shared a stream with the heartbeats, the followers would elect a new leader, which L10 detects. The scenario also asserts that the follower catches up, which requires the complete snapshot.',
   },
   scenery: {
     nodes: 3,
@@ -33,11 +33,11 @@ export const largeSnapshot: Scenario = {
       scene.run(300);
     }
     scene.run(1000);
-    scene.demand('L6', scene.newLeader() === a, 'the story needs the same leader');
+    scene.demand('L6', scene.newLeader() === a, 'scenario setup failed: the leader changed');
     const before = scene.cluster.snapshotMessages;
     scene.cluster.checkers.stability.demand(
       'L10',
-      'only a snapshot is on its way',
+      'only a snapshot is being transferred',
       scene.cluster.nodes,
     );
     // At this rate a megabyte takes seven seconds.
@@ -50,7 +50,7 @@ export const largeSnapshot: Scenario = {
       scene.cluster.snapshotMessages > before + 8 &&
       laggard.replica !== undefined &&
       laggard.replica.raft.commitIndex >= scene.replica(a).raft.commitIndex - 5;
-    scene.demandWithin('L6', 60_000, there, `${laggard.name} does not get the snapshot`);
+    scene.demandWithin('L6', 60_000, there, `${laggard.name} did not receive the snapshot`);
     scene.cluster.checkers.stability.release();
     scene.demandAllIsWell(workload);
   },

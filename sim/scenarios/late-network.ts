@@ -9,7 +9,7 @@ export const lateNetwork: Scenario = {
   name: 'late-network',
   number: 'near',
   tells:
-    'a machine that was vouched for comes back before its network does, and begins nothing effectful again',
+    'a node that was confirmed off starts before its network is up, and restarts no effectful module',
   proof: { mutants: ['no-look-around'], invariants: ['S20'] },
   scenery: { nodes: 2, takeover: 'two' },
   play(scene) {

@@ -10,7 +10,7 @@ export const leftInTheOldCell: Scenario = {
   name: 'left-in-the-old-cell',
   number: 'near',
   tells:
-    'a machine is cut off while its cell moves: nobody gets its seat of a limit before its module is dead',
+    'a node is partitioned during a merge; its limit permit is not reassigned while its module may still run',
   proof: { mutants: ['rival-gone-early'], invariants: ['S28'] },
   scenery: { nodes: 4, absent: 3, slots: 1, takeover: 'two' },
   play(scene) {

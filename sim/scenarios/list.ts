@@ -180,6 +180,6 @@ export function scenarioNamed(name: string): Scenario {
     scenarios.map((one) => one.name),
   );
   throw new Error(
-    `--scenario ${name}: there is none of this name${near === undefined ? '.' : `, did you mean ${near}?`} --list shows all`,
+    `--scenario ${name}: unknown scenario${near === undefined ? '.' : `, did you mean ${near}?`} Use --list to see all scenarios`,
   );
 }

@@ -10,7 +10,7 @@ export const lockContention: Scenario = {
   name: 'lock-contention',
   number: 'work 7',
   tells:
-    'every node wants the same few claims while leaders are killed: each claim has one holder at a time',
+    'all nodes compete for a few claims while leaders are killed; each claim has one holder at a time',
   proof: { mutants: ['session-expires-early'], invariants: ['S20'] },
   scenery: { nodes: 5, slots: 8, network: { cutNoticedMinMs: 60_000, cutNoticedMaxMs: 60_001 } },
   play(scene) {
@@ -42,7 +42,7 @@ export const lockContention: Scenario = {
       scene.demand(
         'S16',
         [...holders.values()].some((executions) => executions.length > 1) || key !== keys[0],
-        'the story needs a claim that changed hands',
+        'scenario setup failed: no claim moved to another node',
       );
       for (const executions of holders.values()) {
         const overlaps = executions.some(
@@ -54,7 +54,7 @@ export const lockContention: Scenario = {
           'S20',
           !overlaps,
           () =>
-            `${executions[0]!.name} had two holders: ${executions.map(({ node, fence, startedAt, endedAt }) => `${node} (${fence}) ${startedAt.toFixed(0)}–${endedAt.toFixed(0)}`).join(', ')}`,
+            `${executions[0]!.name} had two holders at once: ${executions.map(({ node, fence, startedAt, endedAt }) => `${node} (${fence}) ${startedAt.toFixed(0)}–${endedAt.toFixed(0)}`).join(', ')}`,
         );
       }
     }

@@ -9,7 +9,8 @@ import type { Scenario } from './scenario.ts';
 export const lopsidedLogs: Scenario = {
   name: 'lopsided-logs',
   number: 'near',
-  tells: 'five logs of five lengths after a blackout: one of the longest leads',
+  tells:
+    'five logs have different lengths after a power failure; the new leader has every committed entry',
   proof: { mutants: ['vote-without-log-check'], invariants: ['S3'] },
   scenery: { nodes: 5 },
   play(scene) {
@@ -26,7 +27,7 @@ export const lopsidedLogs: Scenario = {
     scene.demand(
       'S2',
       lengths.every((length, at) => at === 0 || length < lengths[at - 1]!),
-      `the story needs logs of different lengths, and they are ${lengths.join(' ')}`,
+      `scenario setup failed: the logs must differ in length, but their lengths are ${lengths.join(' ')}`,
     );
     scene.blackout();
     scene.healAll();

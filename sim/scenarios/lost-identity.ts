@@ -9,10 +9,10 @@ import type { Scenario } from './scenario.ts';
 export const lostIdentity: Scenario = {
   name: 'lost-identity',
   number: 'near',
-  tells: 'the file that says whose log this is has gone from the disk of a voter',
+  tells: "a voter's identity file is deleted",
   proof: {
     argument:
-      'If the node went on as the member that it was, that member would speak: it is demanded to be silent.',
+      'If the node continued as its old member, it would send messages under that ID, and the scenario asserts that it does not.',
   },
   scenery: { nodes: 3 },
   play(scene) {
@@ -22,13 +22,13 @@ export const lostIdentity: Scenario = {
     const member = scene.member(b);
     scene.cluster.diskLost(b);
     loseIdentity(scene, b);
-    scene.demandSilence(member, 'its identity is gone');
+    scene.demandSilence(member, 'its identity file was deleted');
     scene.boot(b);
     scene.demandWithin(
       'L4',
       60_000,
       () => b.runtime?.host.isMember === true && scene.member(b) !== member,
-      `${b.name} is no member again`,
+      `${b.name} did not rejoin as a new member`,
     );
     scene.demandAllIsWell(workload);
   },

@@ -10,7 +10,8 @@ const LAYER = 10;
 export const manyJobs: Scenario = {
   name: 'many-jobs',
   number: 'work 1',
-  tells: 'seven workers, forty modules in four layers: each executed once, by everybody, in time',
+  tells:
+    'seven workers run forty modules in four layers; each module runs once and every worker is used',
   proof: { mutants: ['claim-before-needs'], invariants: ['S19'] },
   scenery: { nodes: 7, slots: 2 },
   play(scene) {
@@ -39,7 +40,7 @@ export const manyJobs: Scenario = {
       'S18',
       executions.length === modules.length &&
         executions.every(({ end, ok }) => end === 'finished' && ok),
-      `${executions.length} executions of ${modules.length} modules`,
+      `expected ${modules.length} successful executions, one per module, but found ${executions.length} executions`,
     );
     const idle = scene.cluster.nodes.filter(
       ({ id }) => !executions.some(({ node }) => node === id),
@@ -47,7 +48,7 @@ export const manyJobs: Scenario = {
     scene.demand(
       'L2',
       idle.length === 0,
-      `${idle.map(({ name }) => name).join(' ')} had nothing to do`,
+      `these nodes got no work: ${idle.map(({ name }) => name).join(' ')}`,
     );
     scene.demandAllIsWell(workload);
   },

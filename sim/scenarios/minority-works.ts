@@ -9,7 +9,7 @@ import type { Scenario } from './scenario.ts';
 export const minorityWorks: Scenario = {
   name: 'minority-works',
   number: 'near',
-  tells: 'five machines, cut two from three: both halves take runs, and become one again',
+  tells: 'five nodes are partitioned three against two; both sides accept runs and merge later',
   proof: { mutants: ['yield-ignored'], invariants: ['S42'] },
   scenery: { nodes: 5, takeover: 'two' },
   play(scene) {
@@ -30,17 +30,21 @@ export const minorityWorks: Scenario = {
         [...(there.replica?.state.runs.values() ?? [])].some(
           (run) => run.runId === scene.runIdOf(alone) && run.phase === 'succeeded',
         ),
-      'the minority does not execute what it is given',
+      'the minority did not run the pipeline submitted to it',
     );
     scene.healAll();
     scene.demandWithin(
       'L5',
       30_000,
       () => new Set(scene.cluster.nodes.map((node) => node.runtime?.cell)).size === 1,
-      'they do not become one cluster',
+      'the two sides did not merge into one cell',
     );
     const { replica } = scene.newLeader();
-    scene.demand('L5', replica?.state.kin.former.length === 0, 'the majority gave way');
+    scene.demand(
+      'L5',
+      replica?.state.kin.former.length === 0,
+      'the majority merged into the minority instead of the reverse',
+    );
     for (const key of [before, alone]) scene.demandSuccess(key, 120_000);
     scene.cluster.checkers.requests.finish(scene.cluster.nodes);
   },

@@ -13,7 +13,7 @@ export const mixedSettings: Scenario = {
   name: 'mixed-settings',
   number: '13',
   tells:
-    'a rolling upgrade from a version without PreVote and CheckQuorum does not wedge the group',
+    'a rolling upgrade from a version without PreVote and CheckQuorum does not deadlock the cluster',
   proof: { mutants: ['vote-without-log-check'], invariants: ['S3'] },
   scenery: { nodes: 3 },
   play(scene) {

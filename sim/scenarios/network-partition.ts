@@ -9,7 +9,7 @@ import type { Scenario } from './scenario.ts';
 export const networkPartition: Scenario = {
   name: 'network-partition',
   number: 'work 5',
-  tells: 'the leader is on the smaller side of a partition in the middle of a run',
+  tells: 'the leader is partitioned into the minority during a run',
   proof: { mutants: ['no-check-quorum'], invariants: ['S25', 'L1'] },
   scenery: { nodes: 5, slots: 2 },
   play(scene) {
@@ -25,7 +25,7 @@ export const networkPartition: Scenario = {
       'L1',
       2 * electionMs,
       () => scene.replica(a).raft.role !== 'leader',
-      `${a.name} leads on with one follower of four`,
+      `${a.name} is still leader with only one of four followers`,
     );
     scene.run(8000);
     const recorded =
@@ -35,14 +35,14 @@ export const networkPartition: Scenario = {
     scene.demand(
       'L2',
       recorded >= 12,
-      `the larger side got only ${recorded} of 40 modules done in eight seconds`,
+      `the majority finished only ${recorded} of 40 modules in eight seconds`,
     );
     scene.healAll();
     scene.demandSuccess(key, 60_000);
     scene.demand(
       'S1',
       scene.replica(a).raft.term > term,
-      `${a.name} is still in the term before the partition`,
+      `${a.name} is still in the term from before the partition`,
     );
     scene.demandAllIsWell(workload);
   },

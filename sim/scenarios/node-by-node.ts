@@ -11,7 +11,7 @@ import type { Scene } from './scene.ts';
 
 function install(scene: Scene, node: SimNode, level: number, how: 'stopped' | 'killed'): void {
   if (how === 'killed') scene.crash(node);
-  else scene.until(`${node.name} has left`, scene.leave(node), 20_000);
+  else scene.until(`${node.name} to leave`, scene.leave(node), 20_000);
   node.level = level;
   scene.boot(node);
   scene.demandWithin(
@@ -19,14 +19,14 @@ function install(scene: Scene, node: SimNode, level: number, how: 'stopped' | 'k
     30_000,
     () =>
       node.runtime?.host.isMember === true && scene.cluster.leader()?.replica?.mayPlan() === true,
-    `${node.name} is no member with its other version`,
+    `${node.name} did not rejoin as a member after its version changed`,
   );
 }
 
 export const nodeByNode: Scenario = {
   name: 'node-by-node',
   number: 'near',
-  tells: 'three nodes get a new version in turn; one goes back for a while',
+  tells: 'three nodes are upgraded in turn, and one is temporarily downgraded',
   proof: { mutants: ['level-raised-early'], invariants: ['S36'] },
   scenery: { nodes: 4, absent: 1, level: 0 },
   play(scene) {
@@ -43,13 +43,17 @@ export const nodeByNode: Scenario = {
     install(scene, a, 0, 'stopped');
     install(scene, c, LEVEL, 'killed');
     install(scene, a, LEVEL, 'stopped');
-    scene.demand('S36', levelOf(scene.leader) === 0, 'the level rose before anybody could be sure');
+    scene.demand(
+      'S36',
+      levelOf(scene.leader) === 0,
+      'the feature level was raised before all members were known to be upgraded',
+    );
     const all = [a, b, c];
     scene.demandWithin(
       'L4',
       30_000,
       () => all.every((node) => levelOf(node) === LEVEL),
-      'all are new, and the level does not rise',
+      'all members are upgraded, but the feature level was not raised',
     );
     const late = scene.cluster.nodes[3]!;
     scene.boot(late);
@@ -57,13 +61,13 @@ export const nodeByNode: Scenario = {
       'L5',
       20_000,
       () => late.runtime?.phase === 'worker',
-      `${late.name} does not work with its old version`,
+      `${late.name} did not join as a worker with its old version`,
     );
     scene.demandNever(
       'S36',
       5000,
       () => late.replica !== undefined,
-      `${late.name} is given a log that it cannot read`,
+      `${late.name} received a log that its version cannot read`,
     );
     install(scene, late, LEVEL, 'stopped');
     scene.demandAllIsWell(workload);

@@ -10,10 +10,10 @@ import type { Scenario } from './scenario.ts';
 export const oldPackets: Scenario = {
   name: 'old-packets',
   number: 'near',
-  tells: 'doubled messages, and all of them once more ten minutes later',
+  tells: 'messages are duplicated, and all of them are replayed ten minutes later',
   proof: {
     argument:
-      'What is replayed comes in at the door that every message comes in at; an answer or a vote that counted in a later term would change a term or a commit, which is demanded never to happen.',
+      'Replayed messages take the same code path as all others. A reply or vote that counted in a later term would change a term or a commit, and the scenario asserts that this never happens.',
   },
   scenery: {
     nodes: 3,
@@ -42,7 +42,7 @@ export const oldPackets: Scenario = {
     scene.demand(
       'S2',
       kept.some(({ bytes }) => decodeRaft(bytes).message.type === 'vote'),
-      'the story needs votes',
+      'scenario setup failed: no vote request was recorded',
     );
     network.options = { ...network.options, nastyChannels: [] };
     scene.run(600_000);
@@ -56,14 +56,14 @@ export const oldPackets: Scenario = {
       scene.demand(
         'L8',
         scene.replica(leader).raft.term === term && scene.replica(leader).raft.role === 'leader',
-        'a message of ten minutes ago deposes the leader',
+        'a ten-minute-old message deposed the leader',
       );
     }
     scene.demandNever(
       'L8',
       5000,
       () => scene.cluster.nodes.some((node) => scene.replica(node).raft.term !== term),
-      'messages of ten minutes ago begin a new term',
+      'ten-minute-old messages started a new term',
     );
     scene.demandAllIsWell(workload);
   },

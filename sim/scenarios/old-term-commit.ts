@@ -14,7 +14,7 @@ const ENTRIES = 8;
 export const oldTermCommit: Scenario = {
   name: 'old-term-commit',
   number: '11',
-  tells: 'an entry of an earlier term is on a majority and not committed',
+  tells: 'an entry of an earlier term is stored on a majority but is not committed',
   proof: { mutants: ['commit-old-term'], invariants: ['S7', 'S3'] },
   scenery: { nodes: 5, diskMeanMs: 2, network: { delayMinMs: 3 } },
   play(scene) {
@@ -26,7 +26,7 @@ export const oldTermCommit: Scenario = {
     const index = scene.replica(s1).raft.lastIndex + ENTRIES;
     for (let i = 0; i < ENTRIES; i += 1) scene.submit(bigRun(), { node: s1 });
     scene.until(
-      'the entries are on two of five',
+      'the entries to reach two of five nodes',
       () => scene.replica(s2).raft.lastIndex >= index,
       1000,
       0.05,
@@ -48,7 +48,7 @@ export const oldTermCommit: Scenario = {
     scene.until('a leader with the entry', () => third() !== undefined, 20_000, 0.02);
     const spread = (): boolean =>
       followers.some((node) => scene.replica(node).raft.termAt(index - ENTRIES + 1) === term);
-    scene.until('old entries are on a majority', spread, 1000, 0.02);
+    scene.until('the old entries to reach a majority', spread, 1000, 0.02);
     scene.run(7);
     scene.crash(third()!);
     scene.boot(other);

@@ -10,7 +10,7 @@ export const oneNumberTwice: Scenario = {
   name: 'one-number-twice',
   number: 'near',
   tells:
-    'two parts of a cluster accept different runs at the same places of their logs, and keep all of them',
+    'both sides of a partition accept different runs at the same log indexes, and all runs survive',
   proof: { mutants: ['uncertain-ids-kept'], invariants: ['S37', 'S21'] },
   scenery: { nodes: 5, takeover: 'two' },
   play(scene) {
@@ -29,7 +29,11 @@ export const oneNumberTwice: Scenario = {
     scene.healAll();
     for (const key of keys) {
       const { requestKey } = scene.demandSuccess(key, 60_000);
-      scene.demand('S21', requestKey === key, `what ${key} was told leads to ${requestKey}`);
+      scene.demand(
+        'S21',
+        requestKey === key,
+        `the run ID returned for request ${key} now belongs to request ${requestKey}`,
+      );
     }
   },
 };

@@ -8,7 +8,8 @@ import type { Scenario } from './scenario.ts';
 export const oneWayLink: Scenario = {
   name: 'one-way-link',
   number: '15',
-  tells: 'a node that can send and not receive: a follower disturbs nobody, a leader lets go',
+  tells:
+    'a node can send but not receive; as a follower it disturbs no election, and as a leader it steps down',
   proof: { mutants: ['no-prevote'], invariants: ['L10'] },
   scenery: { nodes: 5 },
   play(scene) {
@@ -16,7 +17,7 @@ export const oneWayLink: Scenario = {
     const [a, b, ...rest] = scene.five();
     scene.cluster.checkers.stability.demand(
       'L10',
-      'only one follower does not hear the others',
+      'only one follower cannot receive from the others',
       scene.cluster.nodes,
     );
     for (const node of [a, ...rest]) scene.cutOneWay(node, b);

@@ -10,7 +10,7 @@ export const orphans: Scenario = {
   name: 'orphans',
   number: '28',
   tells:
-    'a node is killed under its modules: they do not finish, and nobody begins them again before they are dead',
+    'a node is killed while its modules run; they do not finish, and restart only after they are dead',
   proof: { mutants: ['orphans-live'], invariants: ['S20'] },
   scenery: { nodes: 5 },
   play(scene) {
@@ -23,7 +23,7 @@ export const orphans: Scenario = {
     scene.demand(
       'S20',
       orphans.length > 0 && orphans.every(({ end }) => end === 'running'),
-      'the story needs modules under way',
+      'scenario setup failed: the worker has no running modules',
     );
     scene.crash(worker);
     scene.run(50);
@@ -33,14 +33,14 @@ export const orphans: Scenario = {
       scene.demand(
         'S20',
         end === 'killed' && endedAt <= killedAt + 1000,
-        `${name} of the killed node: ${end}`,
+        `${name} was not killed within 1 s of its node's death; its state is ${end}`,
       );
     const run = scene.demandSuccess(key, 60_000);
     const fences = new Set(orphans.map(({ fence }) => fence));
     scene.demand(
       'S20',
       run.modules.every(({ fence }) => !fences.has(fence)),
-      'an orphan gave the result of its module',
+      'the result of an orphaned execution was recorded',
     );
     for (const orphan of orphans) {
       const next = scene
@@ -49,7 +49,7 @@ export const orphans: Scenario = {
       scene.demand(
         'S20',
         next !== undefined && next.startedAt >= orphan.endedAt,
-        `${orphan.name} begins again while its orphan lives`,
+        `${orphan.name} restarted while its orphaned execution was still running`,
       );
     }
     scene.demandAllIsWell(workload);

@@ -19,8 +19,12 @@ export const overtakenApart: Scenario = {
     scene.demand(
       'S49',
       scene.runOf(older)?.phase === 'cancelled',
-      'the older run is not cancelled',
+      'the older run was not cancelled',
     );
-    scene.demand('S49', scene.executionsOf(older).length === 0, 'the older run has started');
+    scene.demand(
+      'S49',
+      scene.executionsOf(older).length === 0,
+      'the older run started after the newer one',
+    );
   },
 };

@@ -9,7 +9,8 @@ import { demandOneCell, twoClusters } from './two-clusters.ts';
 export const partMeetsStrangers: Scenario = {
   name: 'part-meets-strangers',
   number: 'near',
-  tells: 'a part of one cluster moves into another one, which waits for the rest as the part did',
+  tells:
+    'one side of a partition merges into an unrelated cluster, which then also waits for the other side',
   proof: { mutants: ['rivals-left-behind'], invariants: ['S20', 'S43'] },
   scenery: { nodes: 4, absent: 1, takeover: 'two' },
   play(scene) {
@@ -22,7 +23,11 @@ export const partMeetsStrangers: Scenario = {
     scene.demandTakeover(part);
     scene.heal(part, ...strangers.nodes);
     scene.run(25_000);
-    scene.demand('L12', part.runtime?.cell === strangers.leader.runtime?.cell, 'they stay two');
+    scene.demand(
+      'L12',
+      part.runtime?.cell === strangers.leader.runtime?.cell,
+      'the partitioned node did not merge into the other cluster',
+    );
     scene.healAll();
     demandOneCell(scene);
     scene.demandSuccess(key, 120_000);

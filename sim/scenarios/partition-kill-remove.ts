@@ -27,12 +27,12 @@ export const partitionKillRemove: Scenario = {
       'S5',
       3000,
       () => committed() > before,
-      'two of five voters commit something',
+      'two of five voters committed an entry',
     );
     scene.demand(
       'S9',
       scene.replica(e).config.voters.length === 5,
-      'two of five voters change the configuration',
+      'two of five voters changed the configuration',
     );
     scene.healAll();
     scene.bootAll([a, b, c]);
@@ -40,7 +40,7 @@ export const partitionKillRemove: Scenario = {
       'L4',
       15_000,
       () => left() && scene.cluster.leader()?.replica?.config.voters.length === 3,
-      'the node that wanted to leave is still a voter, or still there',
+      'the leaving node is still a voter or has not exited',
     );
     scene.demandAllIsWell(workload, new Map([[d, 'dead']]));
   },

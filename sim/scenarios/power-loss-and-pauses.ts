@@ -10,7 +10,7 @@ import type { Scenario } from './scenario.ts';
 export const powerLossAndPauses: Scenario = {
   name: 'power-loss-and-pauses',
   number: '1',
-  tells: 'a node loses its unsynced tail while pauses decide who forms the next majority',
+  tells: 'a node loses its unsynced log tail while pauses determine the next quorum',
   proof: { mutants: ['reply-before-sync-append'], invariants: ['S8', 'S3'] },
   scenery: { nodes: 3, diskMeanMs: 2 },
   play(scene) {
@@ -29,7 +29,7 @@ export const powerLossAndPauses: Scenario = {
       scene.demand(
         'S3',
         scene.replica(next).raft.commitIndex >= committed,
-        `${next.name} leads and does not have all of what ${a.name} and ${b.name} had committed`,
+        `${next.name} is leader but lacks entries that ${a.name} and ${b.name} had committed`,
       );
       scene.run(500);
       scene.cluster.resumeNode(a);

@@ -12,7 +12,7 @@ export const prevoteDeadlock: Scenario = {
   name: 'prevote-deadlock',
   number: '12',
   tells:
-    'long log and low term against short log and high term, also in the middle of a change of members',
+    'a long log with a low term meets a short log with a high term, also during a membership change',
   proof: { mutants: ['no-term-adoption'], invariants: ['L1'] },
   scenery: { nodes: 4, network: { cutNoticedMinMs: 100, cutNoticedMaxMs: 200 } },
   play(scene) {
@@ -41,11 +41,11 @@ function meet(scene: Scene, changing: boolean): void {
   if (changing)
     scene.call(a, (replica) => replica.changeConfig(scene.members(a, b, d), scene.members(c), []));
   else scene.cut(d, a);
-  scene.until('the old leader steps down', () => scene.replica(a).raft.role !== 'leader');
+  scene.until('the old leader to step down', () => scene.replica(a).raft.role !== 'leader');
   const { term } = scene.replica(a).raft;
   scene.heal(c, a);
   scene.until(
-    'a new term reaches the short log',
+    'a new term to reach the node with the short log',
     () => scene.replica(c).raft.term > term,
     10_000,
     0.02,

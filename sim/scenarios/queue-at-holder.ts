@@ -48,11 +48,10 @@ function countOn(scene: Scene, key: string, node: SimNode, begin = 'take'): numb
 export const queueAtHolder: Scenario = {
   name: 'queue-at-holder',
   number: 'work 9',
-  tells:
-    'large inputs bring work to the machine that has them; a long queue there makes it go elsewhere with them',
+  tells: 'modules run on the node that has their large inputs, unless its queue is too long',
   proof: {
     argument:
-      'The same graph is played twice, with durations as the only difference, and must be executed in different places; the ledger says where each module really ran.',
+      'The same graph runs twice with different durations and must be placed differently. The ledger records where each module really ran.',
   },
   scenery: { nodes: 5, slots: 2, absent: 2, network: { bytesPerMs: 4_000 } },
   play(scene) {
@@ -72,14 +71,15 @@ export const queueAtHolder: Scenario = {
     scene.demand(
       'L2',
       measured > 1_000_000 && measured < 8_000_000,
-      () => `the network gives 4 MB a second at most, and ${other.name} measured ${measured}`,
+      () =>
+        `the network carries at most 4 MB/s, but ${other.name} measured ${measured} bytes per second`,
     );
     scene.run(2 * 1000);
 
     const takers = (durationMs: number): ModuleSpec[] =>
       Array.from({ length: TAKERS }, (_, at) => named(`take${at}`, durationMs, 'worker'));
     const short = scene.submit(graph('second', takers(600)));
-    scene.until('the holder is full', () => countOn(scene, short, holder) === 2, 10_000, 1);
+    scene.until("the holder's slots to fill", () => countOn(scene, short, holder) === 2, 10_000, 1);
     const small = scene.submit(
       modulesOf(2, { kind: 'ok', durationMs: 100 }, { name: 'small' }).map((module, at) => ({
         ...module,
@@ -91,13 +91,14 @@ export const queueAtHolder: Scenario = {
     scene.demand(
       'L2',
       countOn(scene, short, holder) === TAKERS && countOn(scene, short, other) === 0,
-      () => `of ${TAKERS} short modules ${countOn(scene, short, other)} went away from their files`,
+      () =>
+        `${countOn(scene, short, other)} of ${TAKERS} short modules ran on a node without their inputs`,
     );
     scene.demandSuccess(small, 20_000);
     scene.demand(
       'L2',
       countOn(scene, small, other, 'small') === 2,
-      'what has no files did not get the slots that were idle',
+      'modules without inputs did not use the idle slots',
     );
 
     const long = scene.submit(graph('third', takers(20_000)));
@@ -105,7 +106,8 @@ export const queueAtHolder: Scenario = {
     scene.demand(
       'L2',
       countOn(scene, long, holder) === 2 && countOn(scene, long, other) === 2,
-      () => `of ${TAKERS} long modules ${countOn(scene, long, other)} went where there was room`,
+      () =>
+        `${countOn(scene, long, other)} of ${TAKERS} long modules ran on the idle node; expected 2`,
     );
     scene.demandAllIsWell(workload);
   },

@@ -9,7 +9,7 @@ import type { Scenario } from './scenario.ts';
 export const reconfigurePartitioned: Scenario = {
   name: 'reconfigure-partitioned',
   number: '25',
-  tells: 'both sides of a partition change the members while clients write',
+  tells: 'both sides of a partition change the membership while clients write',
   proof: { mutants: ['single-majority-in-joint'], invariants: ['S10', 'S5'] },
   scenery: { nodes: 5 },
   play(scene) {
@@ -25,7 +25,7 @@ export const reconfigurePartitioned: Scenario = {
       scene.demand(
         'S9',
         scene.replica(a).config.outgoing.length === 5,
-        'the story needs a joint configuration on the smaller side',
+        'scenario setup failed: the minority has no joint configuration',
       );
       const next = scene.newLeader([c, d, e]);
       scene.call(next, (replica) =>
@@ -36,13 +36,13 @@ export const reconfigurePartitioned: Scenario = {
         'S5',
         2000,
         () => scene.replica(a).raft.commitIndex > committed,
-        'the smaller side commits something',
+        'the minority committed an entry',
       );
       scene.demand(
         'L4',
         scene.replica(next).config.voters.length === 3 &&
           !scene.replica(next).raft.configChangePending,
-        'the larger side does not get its change through',
+        'the majority did not commit its membership change',
       );
       scene.healAll();
       const grown = (): boolean =>
@@ -52,7 +52,7 @@ export const reconfigurePartitioned: Scenario = {
         'L4',
         30_000,
         grown,
-        'five living members do not become five voters again',
+        'the five live members did not all become voters again',
       );
     }
     scene.demandAllIsWell(workload);

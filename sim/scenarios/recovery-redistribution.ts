@@ -8,7 +8,7 @@ import type { Scenario } from './scenario.ts';
 export const recoveryRedistribution: Scenario = {
   name: 'recovery-redistribution',
   number: 'work 3',
-  tells: 'a worker dies and comes back: its modules move, and it gets a share of what is left',
+  tells: 'a worker dies and returns; its modules move, and it gets a share of the remaining work',
   proof: { mutants: ['session-never-expires'], invariants: ['L3'] },
   scenery: { nodes: 5, slots: 2 },
   play(scene) {
@@ -26,7 +26,7 @@ export const recoveryRedistribution: Scenario = {
       'L3',
       8000,
       () => lost.length > 0 && moved(),
-      `what ${worker.name} had does not move`,
+      `the modules of ${worker.name} were not reassigned`,
     );
     scene.boot(worker);
     const backAt = scene.cluster.kernel.now;
@@ -34,13 +34,13 @@ export const recoveryRedistribution: Scenario = {
       scene
         .executionsOf(key)
         .some(({ node, startedAt }) => node === worker.id && startedAt >= backAt);
-    scene.demandWithin('L2', 5000, works, `${worker.name} is back and gets nothing to do`);
+    scene.demandWithin('L2', 5000, works, `${worker.name} is back but gets no work`);
     scene.demandSuccess(key, 60_000);
     const finished = scene.executionsOf(key).filter(({ end }) => end === 'finished');
     scene.demand(
       'S18',
       new Set(finished.map(({ module }) => module)).size === finished.length,
-      'a module was finished twice',
+      'a module finished twice',
     );
     scene.demandAllIsWell(workload);
   },

@@ -11,7 +11,8 @@ import type { Scenario } from './scenario.ts';
 export const removedReturns: Scenario = {
   name: 'removed-returns',
   number: '7',
-  tells: 'the founder leaves, is wiped, comes back and reads again that it was once the only voter',
+  tells:
+    'the first node leaves, is wiped, rejoins, and replays a configuration in which it was the only voter',
   proof: { mutants: ['nonvoter-campaigns'], invariants: ['S10'] },
   scenery: { nodes: 5 },
   play(scene) {
@@ -22,12 +23,12 @@ export const removedReturns: Scenario = {
     for (let i = 0; i < 12; i += 1) scene.submit(bigRun());
     scene.run(1000);
     const left = scene.leave(founder);
-    scene.demandWithin('L4', 15_000, left, `${founder.name} is not let go`);
+    scene.demandWithin('L4', 15_000, left, `${founder.name} was not able to leave`);
     scene.newLeader();
     wipe(scene, founder);
     scene.boot(founder);
     scene.until(
-      'the beginning of the log',
+      'the first log entries to arrive',
       () => (founder.replica?.raft.lastIndex ?? 0) > 1,
       20_000,
       0.05,
@@ -37,13 +38,13 @@ export const removedReturns: Scenario = {
     scene.demand(
       'S10',
       !raft.config.removed.includes(genesis!),
-      'the story needs a log that ends before the removal',
+      'scenario setup failed: the log already contains the removal',
     );
     scene.demandNever(
       'S10',
       6000,
       () => scene.replica(founder).raft.role !== 'follower',
-      `${founder.name} wants to lead by configurations of another disk`,
+      `${founder.name} campaigned based on configurations that name its former disk`,
     );
     scene.healAll();
     scene.run(5000);

@@ -10,8 +10,7 @@ import type { Scenario } from './scenario.ts';
 export const replacedInTurn: Scenario = {
   name: 'replaced-in-turn',
   number: 'near',
-  tells:
-    'a run ends on a single node, which is replaced, and so is its successor: all files survive',
+  tells: 'a run ends on a single node, which is then replaced twice; all files survive',
   proof: { mutants: ['no-repair'], invariants: ['L13'] },
   scenery: { nodes: 3, absent: 2, takeover: 'two' },
   play(scene) {
@@ -34,7 +33,11 @@ export const replacedInTurn: Scenario = {
       scene.crash(holder, 'power');
       scene.demandTakeover(next);
       const lost = cids.filter((cid) => !next.blobs.whole.has(cid));
-      scene.demand('L13', lost.length === 0, `${next.name} lacks ${lost.join(', ')}`);
+      scene.demand(
+        'L13',
+        lost.length === 0,
+        `${next.name} is missing the blobs ${lost.join(', ')}`,
+      );
       holder = next;
     }
   },

@@ -8,8 +8,7 @@ import type { Scenario } from './scenario.ts';
 export const replacedLongAgo: Scenario = {
   name: 'replaced-long-ago',
   number: 'near',
-  tells:
-    'a machine that was replaced long ago comes back alone, and then meets the cluster: it joins that',
+  tells: 'a node that was replaced long ago starts alone, then finds the cluster and joins it',
   proof: { mutants: ['stranger-takes-all'], invariants: ['S45'] },
   scenery: { nodes: 5, absent: 3, takeover: 'two' },
   play(scene) {
@@ -28,7 +27,15 @@ export const replacedLongAgo: Scenario = {
     scene.run(20_000);
     scene.healAll();
     scene.demandSuccess(key, 120_000);
-    scene.demand('S45', scene.executionsOf(key).length === 8, 'modules were begun again');
-    scene.demand('S45', second.runtime?.cell === cell, 'the cluster joined the replaced machine');
+    scene.demand(
+      'S45',
+      scene.executionsOf(key).length === 8,
+      'modules were restarted by the merge',
+    );
+    scene.demand(
+      'S45',
+      second.runtime?.cell === cell,
+      'the cluster merged into the replaced node instead of the reverse',
+    );
   },
 };

@@ -10,7 +10,7 @@ export const resetEffectful: Scenario = {
   name: 'reset-effectful',
   number: '27',
   tells:
-    'the connection of a worker with effectful modules is gone, the worker is not: the next claim waits for its fence',
+    'a live worker with effectful modules loses its connection; they are reassigned only after its fence deadline',
   proof: { mutants: ['effectful-released-early'], invariants: ['S20'] },
   scenery: { nodes: 5, network: { cutNoticedMinMs: 200, cutNoticedMaxMs: 400 } },
   play(scene) {
@@ -29,7 +29,7 @@ export const resetEffectful: Scenario = {
     scene.demand(
       'S20',
       scene.executionsOf(key).length === count && mine.every(({ end }) => end === 'running'),
-      'a connection that was gone for a second costs an execution',
+      'a one-second connection loss interrupted or repeated an execution',
     );
     scene.isolate(worker);
     scene.run(8000);
@@ -37,17 +37,17 @@ export const resetEffectful: Scenario = {
       scene.demand(
         'S20',
         first.end === 'stopped',
-        `${first.name} on ${worker.name}, which nobody hears any more: ${first.end}`,
+        `${first.name} was not stopped on the partitioned node ${worker.name}; its state is ${first.end}`,
       );
       const next = scene
         .executionsOf(key)
         .find((other) => other.module === first.module && other !== first);
-      scene.demand('L3', next !== undefined, `${first.name} is not executed again`);
+      scene.demand('L3', next !== undefined, `${first.name} was not restarted`);
       scene.demand(
         'S20',
         next!.startedAt >= first.endedAt,
         () =>
-          `${first.name} begins again ${(first.endedAt - next!.startedAt).toFixed(0)} ms before its first execution has ended`,
+          `${first.name} restarted ${(first.endedAt - next!.startedAt).toFixed(0)} ms before its first execution ended`,
       );
     }
     scene.healAll();

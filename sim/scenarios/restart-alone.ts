@@ -9,10 +9,11 @@ import type { Scenario } from './scenario.ts';
 export const restartAlone: Scenario = {
   name: 'restart-alone',
   number: '8',
-  tells: 'all restart, each alone: nobody makes itself the only voter by what its log begins with',
+  tells:
+    'all nodes restart partitioned from each other; none makes itself the only voter based on an old configuration',
   proof: {
     argument:
-      'A recovery that took an early configuration for the latest one would elect itself at once: no leader and no commit is demanded while each is alone.',
+      'A node that mistook an early configuration for the latest one would elect itself at once. The scenario asserts that there is no leader and no commit while the nodes are partitioned.',
   },
   scenery: {
     nodes: 5,
@@ -34,7 +35,12 @@ export const restartAlone: Scenario = {
     const alone = (): boolean =>
       scene.cluster.nodes.some(({ replica }) => replica?.raft.role === 'leader') ||
       scene.cluster.checkers.logs.history(cell).commitIndex > committed;
-    scene.demandNever('S1', 8000, alone, 'a node that is alone leads a cell of five voters');
+    scene.demandNever(
+      'S1',
+      8000,
+      alone,
+      'a partitioned node led or committed in a cell of five voters',
+    );
     scene.healAll();
     scene.newLeader();
     scene.demandAllIsWell(workload);

@@ -15,7 +15,7 @@ import type { Scenario } from './scenario.ts';
 export const retryElsewhere: Scenario = {
   name: 'retry-elsewhere',
   number: '24',
-  tells: 'the leader dies between the commit and the answer; the client asks again elsewhere',
+  tells: 'the leader dies between the commit and the reply; the client retries on another node',
   proof: { mutants: ['dedupe-off'], invariants: ['S21', 'S23'] },
   scenery: { nodes: 5, network: { delayMinMs: 5 } },
   play(scene) {
@@ -41,15 +41,19 @@ export const retryElsewhere: Scenario = {
       ask(near);
       const recorded = (): boolean =>
         [...scene.replica(leader).state.runs.values()].some(({ requestKey }) => requestKey === key);
-      scene.until('the submit is committed', recorded, 5000, 0.02);
-      scene.demand('S8', told === undefined, 'the story needs a client that was not told yet');
+      scene.until('the submit to be committed', recorded, 5000, 0.02);
+      scene.demand(
+        'S8',
+        told === undefined,
+        'scenario setup failed: the client already has its reply',
+      );
       scene.crash(leader);
       ask(far);
       scene.demandWithin(
         'L9',
         5000,
         () => told !== undefined,
-        `the client that asked again for ${key} is not answered`,
+        `the retry of request ${key} was not answered`,
       );
       known.push(told!);
       client.cancel(far, told!, () => undefined);
@@ -63,7 +67,7 @@ export const retryElsewhere: Scenario = {
       scene.demand(
         'S21',
         runs.length === 1 && runs[0]!.runId === told!.runId,
-        () => `request ${key} made ${runs.length} runs`,
+        () => `request ${key} created ${runs.length} runs; expected exactly the acknowledged one`,
       );
     }
     for (const run of known) client.read(scene.newLeader(), run, 'strong');

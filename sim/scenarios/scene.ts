@@ -81,7 +81,7 @@ export class Scene extends Stage {
       .up()
       .filter((node) => !broken.has(node) && node.runtime?.host.isMember === true);
     const [first] = members;
-    if (first?.replica === undefined) return this.demand('L6', false, 'nobody has a log');
+    if (first?.replica === undefined) return this.demand('L6', false, 'no healthy node has a log');
     checkers.states.compareAll(members);
     checkers.requests.finish(members);
     workload.lookAtAll(first.replica.state);
@@ -89,7 +89,7 @@ export class Scene extends Stage {
     this.demand(
       'L2',
       [...first.replica.state.runs.values()].every((run) => isRunFinal(run.phase)),
-      'a run has not ended',
+      'a run is still in progress after the final checks',
     );
   }
 
@@ -100,7 +100,7 @@ export class Scene extends Stage {
         if (from === member)
           this.cluster.report(
             'S11',
-            `${node.name} sends a ${message.type} as ${member}, though ${why}`,
+            `${node.name} sent a ${message.type} message as member ${member} although ${why}`,
           );
       },
     });
@@ -192,7 +192,7 @@ export class Scene extends Stage {
       'L3',
       20_000,
       () => second.runtime?.phase === 'member' && second.replica?.leads === true,
-      () => `${second.name} does not go on`,
+      () => `${second.name} did not take over`,
     );
   }
 
@@ -207,7 +207,7 @@ export class Scene extends Stage {
       withinMs,
       () => run()?.phase === 'succeeded',
       () =>
-        `${key} is ${run()?.phase ?? 'unknown'} after ${withinMs} ms: ${run()
+        `the run of request ${key} is ${run()?.phase ?? 'unknown'} after ${withinMs} ms; its modules are: ${run()
           ?.modules.map(({ phase }) => phase)
           .join(' ')}`,
     );

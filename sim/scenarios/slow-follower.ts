@@ -8,7 +8,7 @@ import type { Scenario } from './scenario.ts';
 export const slowFollower: Scenario = {
   name: 'slow-follower',
   number: 'near',
-  tells: 'a follower that is alive and slow does not fill the memory of the leader',
+  tells: "a slow follower does not exhaust the leader's memory",
   proof: { mutants: ['window-unbounded'], invariants: ['S26'] },
   scenery: {
     nodes: 3,
@@ -23,14 +23,14 @@ export const slowFollower: Scenario = {
     scene.demand(
       'S26',
       scene.replica(slow).raft.lastIndex <= scene.replica(a).raft.lastIndex && scene.leader === a,
-      'a slow follower costs the leader its office',
+      'a slow follower caused a change of leader',
     );
     slow.diskFault = undefined;
     workload.stop();
     const caughtUp = (): boolean =>
       slow.replica !== undefined &&
       slow.replica.raft.commitIndex >= scene.replica(a).raft.commitIndex;
-    scene.demandWithin('L6', 30_000, caughtUp, `${slow.name} does not catch up`);
+    scene.demandWithin('L6', 30_000, caughtUp, `${slow.name} did not catch up`);
     scene.demandAllIsWell(workload);
   },
 };

@@ -13,7 +13,7 @@ const RUNS = 15;
 export const slowLink: Scenario = {
   name: 'slow-link',
   number: 'near',
-  tells: 'a burst of megabytes over slow links costs nobody the office',
+  tells: 'a burst of several megabytes over slow links causes no election',
   proof: { mutants: ['window-unbounded'], invariants: ['L10', 'L2', 'S26'] },
   scenery: { nodes: 3, network: { bytesPerMs: 1000 } },
   play(scene) {
@@ -25,7 +25,7 @@ export const slowLink: Scenario = {
       'L2',
       30_000,
       () => keys.every((key) => scene.runOf(key, leader)?.phase === 'succeeded'),
-      'big runs over slow links do not come to their end',
+      'large runs did not finish over slow links',
     );
     scene.cluster.checkers.stability.release();
     scene.demandAllIsWell(workload);

@@ -9,7 +9,7 @@ export const snapshotCrash: Scenario = {
   name: 'snapshot-crash',
   number: '19',
   tells:
-    'power lost between the snapshot and the log that begins after it, and slices that arrive late',
+    'power fails between storing a snapshot and resetting the log, while old chunks arrive late',
   proof: { mutants: ['snapshot-name-unsynced'], invariants: ['S8', 'S5'] },
   scenery: {
     nodes: 3,
@@ -26,7 +26,12 @@ export const snapshotCrash: Scenario = {
       scene.run(1500);
       scene.healAll();
       const before = scene.cluster.snapshotMessages;
-      scene.until('a snapshot is sent', () => scene.cluster.snapshotMessages > before, 20_000, 1);
+      scene.until(
+        'a snapshot to be sent',
+        () => scene.cluster.snapshotMessages > before,
+        20_000,
+        1,
+      );
       scene.pause(60);
       scene.crash(laggard, 'power');
       scene.run(100);

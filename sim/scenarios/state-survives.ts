@@ -17,7 +17,7 @@ export const stateSurvives: Scenario = {
   name: 'state-survives',
   number: 'work 6',
   tells:
-    'the machines with the only copies of a file that is still needed are gone for ever: its module runs again, what is done stays done, and what the run gave outlives its maker',
+    'all copies of a needed file are lost; only its module runs again, and the final artifact survives its producer',
   proof: { mutants: ['invalidate-keeps-generation'], invariants: ['S18'] },
   scenery: { nodes: 7 },
   play(scene) {
@@ -31,7 +31,12 @@ export const stateSurvives: Scenario = {
     ]);
     const phase = (module: number): string =>
       scene.runOf(key, leader)?.modules[module]?.phase ?? '';
-    scene.demandWithin('L2', 5000, () => phase(1) === 'succeeded', 'the first two do not end');
+    scene.demandWithin(
+      'L2',
+      5000,
+      () => phase(1) === 'succeeded',
+      'the first two modules did not succeed',
+    );
     const file = scene.runOf(key, leader)!.modules[0]!.outcome!.files!['o']!.cid;
     const holders = cluster.nodes.filter(({ blobs }) => blobs.whole.has(file));
     for (const node of holders) {
@@ -43,20 +48,20 @@ export const stateSurvives: Scenario = {
     scene.demand(
       'S18',
       first!.generation > 1,
-      'the file was lost, and its module did not run again',
+      'the file was lost, but its module did not run again',
     );
     scene.demand(
       'S18',
       second!.generation === 1 ||
         second!.holders.every((holder) => holders.some(({ id }) => id === holder)),
-      'what was done and not lost was done again',
+      'a module ran again although its outputs were not lost',
     );
     const output: Cid = last!.outcome!.files!['o']!.cid;
     const maker = cluster.nodes.find(({ id }) => id === last!.nodeId)!;
     scene.demand(
       'S24',
       scene.others(maker).some((node) => node.state === 'up' && node.blobs.whole.has(output)),
-      'only the machine that made it has what the run gave',
+      'the final artifact exists only on the node that produced it',
     );
     for (const node of holders) if (node.state === 'down') scene.boot(node);
     scene.demandAllIsWell(scene.idle());

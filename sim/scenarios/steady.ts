@@ -38,7 +38,7 @@ export function steadyCluster({
   for (const node of cluster.nodes) cluster.bootNode(node);
   if (!cluster.runUntil(() => isFormed(cluster, cluster.nodes), FORMATION_MS))
     throw new Error(
-      `not formed: ${cluster.violation?.message ?? cluster.trace.last(20).join('\n')}`,
+      `the cluster did not form: ${cluster.violation?.message ?? cluster.trace.last(20).join('\n')}`,
     );
   cluster.run(2000);
   return cluster;
@@ -70,6 +70,6 @@ export function busyWorkload(cluster: Cluster): Workload {
 
 export function leaderOf(cluster: Cluster): SimNode {
   const leader = cluster.leader();
-  if (leader === undefined) throw new Error('nobody leads');
+  if (leader === undefined) throw new Error('there is no leader');
   return leader;
 }

@@ -10,10 +10,10 @@ export const suspendedLaptop: Scenario = {
   name: 'suspended-laptop',
   number: '18',
   tells:
-    'a laptop sleeps: an expired effectful module is not finished, a lease that looks valid is none',
+    'a machine is suspended; on waking it neither finishes an expired effectful module nor trusts its lease',
   proof: {
     argument:
-      'Both rest on noticing that time has passed while the machine slept; without it the module that slept would finish, and the lease that counts the own clock would still be valid.',
+      "Both assertions depend on detecting the suspend. Without that, the suspended module would finish, and the lease would still look valid on the node's own clock.",
   },
   scenery: { nodes: 5 },
   play(scene) {
@@ -32,14 +32,14 @@ export const suspendedLaptop: Scenario = {
       'S20',
       slept.length > 0 && slept.every(({ end }) => end === 'stopped'),
       () =>
-        `what ${worker.name} had begun before it slept: ${slept.map(({ name, end }) => `${name} ${end}`).join(' ')}`,
+        `the executions that ${worker.name} started before its suspend were not all stopped: ${slept.map(({ name, end }) => `${name} ${end}`).join(' ')}`,
     );
     const run = scene.demandSuccess(key, 30_000);
     const fences = new Set(slept.map(({ fence }) => fence));
     scene.demand(
       'S20',
       run.modules.every(({ fence }) => !fences.has(fence)),
-      'a module that slept gave the result',
+      'the result of a suspended execution was recorded',
     );
 
     const leader = scene.newLeader();
@@ -57,7 +57,7 @@ export const suspendedLaptop: Scenario = {
       'S25',
       500,
       plans,
-      `${leader.name} plans in term ${term}, which ended while it slept`,
+      `${leader.name} planned in term ${term}, which ended while it was suspended`,
     );
     scene.demandAllIsWell(workload);
   },

@@ -5,7 +5,7 @@ import type { Scenario } from './scenario.ts';
 export const takeoverKeepsId: Scenario = {
   name: 'takeover-keeps-id',
   number: 'near',
-  tells: 'a run keeps its id when a node takes over after a restart',
+  tells: 'a run keeps its ID when a node takes over after a restart',
   proof: { mutants: ['commit-mark-ignored'], invariants: ['S44'] },
   scenery: TWO_NODES,
   play(scene) {
@@ -18,6 +18,10 @@ export const takeoverKeepsId: Scenario = {
     const { process, runtime } = second.incarnation!;
     process.run(() => runtime.recoverCluster(() => undefined));
     const { runId } = scene.demandSuccess(key, 30_000);
-    scene.demand('S44', runId === scene.runIdOf(key), `${scene.runIdOf(key)} is now ${runId}`);
+    scene.demand(
+      'S44',
+      runId === scene.runIdOf(key),
+      `the run ID changed from ${scene.runIdOf(key)} to ${runId}`,
+    );
   },
 };

@@ -8,7 +8,7 @@ import type { Scenario } from './scenario.ts';
 export const transferRacesHeartbeat: Scenario = {
   name: 'transfer-races-heartbeat',
   number: 'near',
-  tells: 'leadership is handed over at any moment between two heartbeats',
+  tells: 'leadership is transferred at a random moment between two heartbeats',
   proof: { mutants: ['transfer-respects-lease'], invariants: ['L1'] },
   scenery: { nodes: 3, network: { delayMinMs: 5, delayJitterMs: 3 } },
   play(scene) {
@@ -20,11 +20,16 @@ export const transferRacesHeartbeat: Scenario = {
       scene.pause(scene.cluster.init.timing.heartbeatMs);
       scene.call(leader, (replica) => replica.transfer(scene.member(target)));
       const leads = (): boolean => scene.replica(target).mayPlan();
-      scene.demandWithin('L1', 300, leads, `${target.name} was to lead and does not`);
+      scene.demandWithin(
+        'L1',
+        300,
+        leads,
+        `${target.name} did not become leader after the transfer`,
+      );
       scene.demand(
         'L1',
         scene.replica(target).raft.term === term + 1,
-        () => `one hand-over took ${scene.replica(target).raft.term - term} terms`,
+        () => `one leadership transfer took ${scene.replica(target).raft.term - term} terms`,
       );
       scene.run(500);
     }

@@ -10,7 +10,7 @@ import { demandOneCell, twoClusters } from './two-clusters.ts';
 export const twinComesLate: Scenario = {
   name: 'twin-comes-late',
   number: 'near',
-  tells: 'a machine that has missed a merge brings a run that was cancelled in it, and removed',
+  tells: 'a node that missed a merge returns with a duplicate run that was cancelled and removed',
   proof: { mutants: ['twins-forgotten'], invariants: ['S44'] },
   scenery: { nodes: 4, absent: 3, takeover: 'two' },
   play(scene) {
@@ -27,14 +27,18 @@ export const twinComesLate: Scenario = {
     const late = junior.nodes.find((node) => node !== junior.leader)!;
     scene.healAll();
     scene.isolate(late);
-    scene.until('the end of the twin', () => twin()?.phase === 'cancelled', 20_000);
+    scene.until('the duplicate run to be cancelled', () => twin()?.phase === 'cancelled', 20_000);
     scene.demandTakeover(late);
     const { process, runtime } = senior.leader.incarnation!;
     process.run(() => runtime.write({ type: 'removeRun', run: twin()!.number }, () => undefined));
-    scene.until('the removal of the twin', () => twin() === undefined);
+    scene.until('the duplicate run to be removed', () => twin() === undefined);
     scene.healAll();
     demandOneCell(scene);
     const { state } = scene.newLeader().replica!;
-    scene.demand('S44', findRun(state, runId) === undefined, `${runId} was removed, and is back`);
+    scene.demand(
+      'S44',
+      findRun(state, runId) === undefined,
+      `run ${runId} was removed but has reappeared`,
+    );
   },
 };

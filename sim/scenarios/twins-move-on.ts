@@ -9,7 +9,7 @@ import { demandOneCell } from './two-clusters.ts';
 export const twinsMoveOn: Scenario = {
   name: 'twins-move-on',
   number: 'near',
-  tells: 'of two runs of one request one goes on, through a second merge, too',
+  tells: 'one of two duplicate runs continues, even through a second merge',
   proof: { mutants: ['twins-end-each-other'], invariants: ['L2'] },
   scenery: { nodes: 3, absent: 2, takeover: 'two' },
   play(scene) {
@@ -34,6 +34,11 @@ export const twinsMoveOn: Scenario = {
         .filter(({ requestKey }) => requestKey === key)
         .map(({ phase }) => phase);
     const isDoneOnce = (): boolean => phases().sort().join() === 'cancelled,succeeded';
-    scene.demandWithin('L2', 60_000, isDoneOnce, () => `its runs are ${phases().join(' and ')}`);
+    scene.demandWithin(
+      'L2',
+      60_000,
+      isDoneOnce,
+      () => `expected one cancelled and one succeeded run, found ${phases().join(' and ')}`,
+    );
   },
 };

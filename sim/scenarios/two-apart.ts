@@ -8,7 +8,7 @@ import type { Scenario } from './scenario.ts';
 export const twoApart: Scenario = {
   name: 'two-apart',
   number: 'near',
-  tells: 'two machines lose sight of each other while one executes what only one may',
+  tells: 'two nodes are partitioned while one of them runs exclusive modules',
   proof: { mutants: ['rivals-ignored'], invariants: ['S42', 'S20'] },
   scenery: { nodes: 2, takeover: 'two' },
   play(scene) {
@@ -26,7 +26,7 @@ export const twoApart: Scenario = {
       'L3',
       20_000,
       () => second.runtime?.phase === 'member' && second.replica?.leads === true,
-      `${second.name} does not go on alone`,
+      `${second.name} did not take over`,
     );
     keys.push(scene.submit(modulesOf(2, { kind: 'ok', durationMs: 500 }), { node: first }));
     keys.push(scene.submit(modulesOf(2, { kind: 'ok', durationMs: 500 }), { node: second }));
@@ -36,7 +36,7 @@ export const twoApart: Scenario = {
       'L5',
       30_000,
       () => first.runtime?.cell === second.runtime?.cell,
-      'they do not become one cluster',
+      'the two sides did not merge into one cell',
     );
     for (const key of keys) scene.demandSuccess(key, 90_000);
     scene.cluster.checkers.requests.finish(scene.cluster.nodes);

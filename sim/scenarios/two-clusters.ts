@@ -30,7 +30,7 @@ export function twoClusters(scene: Scene): { readonly senior: Side; readonly jun
 export function beginToMeet(scene: Scene, { leader }: Side): void {
   scene.healAll();
   const isMoving = (): boolean => (leader.replica?.state.kin.movingTo ?? '') !== '';
-  scene.until('the move', isMoving, 20_000, 0.2);
+  scene.until('the merge to start', isMoving, 20_000, 0.2);
 }
 
 export function demandOneCell(scene: Scene): void {
@@ -39,7 +39,7 @@ export function demandOneCell(scene: Scene): void {
     'L12',
     30_000,
     () => cells() === 1,
-    () => `after 30 s there are ${cells()} cells`,
+    () => `there are still ${cells()} cells after 30 s`,
   );
 }
 

@@ -10,7 +10,7 @@ import type { Scenario } from './scenario.ts';
 export const twoConfigChanges: Scenario = {
   name: 'two-config-changes',
   number: '9',
-  tells: 'two changes of members in different terms, and the old leader returns',
+  tells: 'two leaders change the membership in different terms, and the old leader returns',
   proof: { mutants: ['config-before-noop'], invariants: ['S9'] },
   scenery: { nodes: 5, diskMeanMs: 2 },
   play(scene) {
@@ -22,11 +22,11 @@ export const twoConfigChanges: Scenario = {
     scene.demand(
       'S9',
       scene.replica(a).config.outgoing.length > 0,
-      'the story needs a joint configuration in the log of the old leader',
+      'scenario setup failed: the old leader has no joint configuration',
     );
     const elected = (): SimNode | undefined =>
       [c, d, e].find((node) => scene.replica(node).raft.role === 'leader');
-    scene.until('a leader of the majority', () => elected() !== undefined, 20_000, 0.02);
+    scene.until('a leader in the majority', () => elected() !== undefined, 20_000, 0.02);
     // This change is rejected, because the Noop of the new term is not committed yet.
     scene.call(elected()!, (replica) =>
       replica.changeConfig(scene.members(c, d, e), scene.members(a, b), []),
@@ -39,19 +39,14 @@ export const twoConfigChanges: Scenario = {
       elected() !== undefined &&
       scene.replica(elected()!).config.voters.length === 3 &&
       !scene.replica(elected()!).raft.configChangePending;
-    scene.demandWithin(
-      'L4',
-      5000,
-      settled,
-      'the change of the new leader does not come to its end',
-    );
+    scene.demandWithin('L4', 5000, settled, "the new leader's membership change did not complete");
     scene.healAll();
     const forgotten = (): boolean => (scene.replica(a).raft.termAt(lastIndex) ?? 0) > term;
     scene.demandWithin(
       'S2',
       10_000,
       forgotten,
-      `${a.name} still has the change that it appended alone at ${lastIndex}`,
+      `${a.name} still has its uncommitted membership change at index ${lastIndex}`,
     );
     scene.demandAllIsWell(workload);
   },

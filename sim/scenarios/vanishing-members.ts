@@ -9,7 +9,7 @@ import type { Scenario } from './scenario.ts';
 export const vanishingMembers: Scenario = {
   name: 'vanishing-members',
   number: '10',
-  tells: 'new members vanish inside a joint change; a leader takes itself out during a partition',
+  tells: 'new voters die during a joint configuration; a leader removes itself during a partition',
   proof: { mutants: ['joint-not-finished'], invariants: ['L1', 'L4'] },
   scenery: { nodes: 7 },
   play(scene) {
@@ -28,7 +28,7 @@ export const vanishingMembers: Scenario = {
     scene.demand(
       'S9',
       scene.replica(a).config.outgoing.length === 5,
-      'the story needs a joint configuration',
+      'scenario setup failed: there is no joint configuration',
     );
     for (const node of vanished) scene.crash(node, 'power');
     const final = (): boolean =>
@@ -37,7 +37,7 @@ export const vanishingMembers: Scenario = {
       'L4',
       3000,
       final,
-      'the joint configuration does not come to its end, though both majorities live',
+      'the joint configuration did not complete although both majorities are alive',
     );
 
     const leader = scene.newLeader();

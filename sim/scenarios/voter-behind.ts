@@ -9,10 +9,10 @@ import type { Scenario } from './scenario.ts';
 export const voterBehind: Scenario = {
   name: 'voter-behind',
   number: '26',
-  tells: 'a voter that never heard of the new members must accept one of them as candidate',
+  tells: 'a voter that does not know the new members must still vote for one of them',
   proof: {
     argument:
-      'A voter that refused who is not in its own configuration would leave the two new members one vote short for ever: a leader among these three is demanded.',
+      'A voter that rejected candidates outside its own configuration would leave the two new members one vote short forever. The scenario asserts that these three nodes elect a leader.',
   },
   scenery: { nodes: 5, absent: 2 },
   play(scene) {
@@ -24,7 +24,7 @@ export const voterBehind: Scenario = {
     const knows = (node: SimNode): boolean =>
       node.replica?.config.voters.length === 5 && node.replica.config.outgoing.length === 0;
     scene.until(
-      'the new members know that there are five voters',
+      'the new members to learn that there are five voters',
       () => knows(d) && knows(e),
       30_000,
       0.1,
@@ -33,7 +33,7 @@ export const voterBehind: Scenario = {
     scene.demand(
       'S9',
       !scene.replica(b).config.voters.includes(scene.member(d)),
-      'the story needs a voter that has never heard of the new ones',
+      'scenario setup failed: the partitioned voter already knows the new members',
     );
     scene.healAll();
     const leads = (): boolean => scene.cluster.leader([b, d, e])?.replica?.mayPlan() === true;
@@ -41,7 +41,7 @@ export const voterBehind: Scenario = {
       'L1',
       8000,
       leads,
-      'no leader, though three of five voters live: the one that is behind refuses the new ones',
+      'no leader although three of five voters are alive; the outdated voter rejects the new members',
     );
     scene.bootAll();
     scene.demandAllIsWell(workload);

@@ -18,10 +18,10 @@ export const wholeLan: Scenario = {
   name: 'whole-lan',
   number: 'near',
   tells:
-    'a hundred machines: one cell, work for all, a killed leader, a power cut after which one without a log is back first',
+    'a hundred nodes form one cell, share work, and survive a killed leader and a power failure',
   proof: {
     argument:
-      'With `known-cell-forgotten` the last part founds a second cell; the drill `backFirst` shows that with eight machines.',
+      'With `known-cell-forgotten`, the last step would bootstrap a second cell. The drill `backFirst` shows this with eight nodes.',
   },
   scenery: { nodes: 100 },
   play(scene) {
@@ -38,13 +38,13 @@ export const wholeLan: Scenario = {
     scene.demand(
       'S26',
       median <= MESSAGES_PER_SECOND_MAX,
-      `most nodes send more than ${median} messages a second though nothing happens`,
+      `the median idle node sends ${median} messages per second, which is too many`,
     );
 
     const first = scene.submit(modulesOf(4 * nodes.length, { kind: 'ok', durationMs: 300 }));
     scene.demandSuccess(first, 5000);
     const busy = new Set(scene.executionsOf(first).map(({ node }) => node));
-    scene.demand('L2', busy.size === nodes.length, `only ${busy.size} nodes had work`);
+    scene.demand('L2', busy.size === nodes.length, `only ${busy.size} nodes got work`);
 
     const second = scene.submit(modulesOf(2 * nodes.length, { kind: 'ok', durationMs: 1000 }));
     scene.run(500);
@@ -64,7 +64,7 @@ export const wholeLan: Scenario = {
       'L5',
       15_000,
       () => nodes.every(isBack),
-      () => `${nodes.filter((node) => !isBack(node)).length} nodes are not back in their cell`,
+      () => `${nodes.filter((node) => !isBack(node)).length} nodes did not rejoin their cell`,
     );
   },
 };

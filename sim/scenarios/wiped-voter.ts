@@ -10,10 +10,10 @@ export const wipedVoter: Scenario = {
   name: 'wiped-voter',
   number: '6',
   tells:
-    'a voter comes back with an empty disk and is asked by a candidate that lacks what it had acknowledged',
+    'a voter returns with an empty disk and gets a vote request from a candidate that lacks committed entries',
   proof: {
     argument:
-      'If the blank disk voted under the name of the old one, the candidate that lacks entries would be elected with it: a leader of these two is demanded never to appear.',
+      'If the empty disk voted as the old member, the candidate that lacks entries would win. The scenario asserts that neither of these two nodes becomes leader.',
   },
   scenery: { nodes: 3 },
   play(scene) {
@@ -23,7 +23,7 @@ export const wipedVoter: Scenario = {
     scene.run(1500);
     const member = scene.member(b);
     wipe(scene, b);
-    scene.demandSilence(member, 'its disk is gone');
+    scene.demandSilence(member, 'its disk was wiped');
     scene.crash(a, 'power');
     scene.heal(c, b);
     scene.boot(b);
@@ -32,13 +32,13 @@ export const wipedVoter: Scenario = {
       'S3',
       8000,
       elected,
-      'a voter that lacks entries leads with the vote of a blank disk',
+      'a voter that lacks entries was elected with the vote of an empty disk',
     );
     scene.healAll();
     scene.boot(a);
     scene.newLeader();
     const back = (): boolean => b.runtime?.host.isMember === true && scene.member(b) !== member;
-    scene.demandWithin('L4', 40_000, back, `${b.name} is no member again`);
+    scene.demandWithin('L4', 40_000, back, `${b.name} did not rejoin as a new member`);
     scene.demandAllIsWell(workload);
   },
 };

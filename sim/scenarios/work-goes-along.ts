@@ -15,7 +15,7 @@ export const workGoesAlong: Scenario = {
   name: 'work-goes-along',
   number: 'near',
   tells:
-    'what a machine executes goes on when its cell gives way, and who follows it is told the end',
+    'executions continue when their cell merges into another, and a following client sees the run end',
   proof: { mutants: ['work-left-behind'], invariants: ['S45'] },
   scenery: { nodes: 2, takeover: 'two' },
   play(scene) {
@@ -40,8 +40,12 @@ export const workGoesAlong: Scenario = {
     demandOneCell(scene);
     for (const one of [...alone, key]) {
       scene.demandSuccess(one, 120_000);
-      scene.demand('S45', scene.executionsOf(one).length === 1, `${one} was begun again`);
+      scene.demand(
+        'S45',
+        scene.executionsOf(one).length === 1,
+        `the run of request ${one} was restarted`,
+      );
     }
-    scene.demandWithin('L2', 1000, hasEnded, 'who follows the run is not told of its end');
+    scene.demandWithin('L2', 1000, hasEnded, 'the client that follows the run did not see it end');
   },
 };

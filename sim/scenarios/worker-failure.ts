@@ -9,7 +9,7 @@ export const workerFailure: Scenario = {
   name: 'worker-failure',
   number: 'work 2',
   tells:
-    'a worker loses power in the middle of its modules: others execute them, and it does not count as an attempt',
+    'a worker loses power while running modules; other nodes restart them without using up an attempt',
   proof: { mutants: ['session-never-expires'], invariants: ['L3'] },
   scenery: { nodes: 5 },
   play(scene) {
@@ -37,13 +37,13 @@ export const workerFailure: Scenario = {
       'L3',
       8000,
       () => lost.length > 0 && again(),
-      `what ${worker.name} had is not executed by others`,
+      `the modules of ${worker.name} were not restarted on other nodes`,
     );
     const run = scene.demandSuccess(key, 20_000);
     scene.demand(
       'S18',
       run.modules.every(({ failures }) => failures === 0),
-      'a lost worker counts as a failed attempt',
+      'a lost worker was counted as a failed attempt',
     );
     scene.demandAllIsWell(workload, new Map([[worker, 'dead']]));
   },

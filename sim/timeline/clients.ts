@@ -19,7 +19,7 @@ export class ClientStory {
 
   event(event: HistoryEvent): void {
     if (event.event === 'invoke') {
-      this.#say('detail', event.client, `asks: ${callText(event)}`);
+      this.#say('detail', event.client, `request: ${callText(event)}`);
       this.#open.set(event.op, event);
       if (this.#open.size > OPEN_MAX) this.#open.delete(this.#open.keys().next().value ?? 0);
       return;
@@ -49,16 +49,15 @@ function callText({ call }: Invocation): string {
 }
 
 function endText(event: Ending): string {
-  if (event.event === 'lost')
-    return `no answer that says what happened (${event.why === '' ? 'lost' : event.why})`;
+  if (event.event === 'lost') return `outcome unknown (${event.why === '' ? 'lost' : event.why})`;
   const { reply } = event;
   switch (reply.type) {
     case 'accepted':
-      return `accepted as #${shortRun(reply.run)}${reply.duplicate ? ', as before' : ''}`;
+      return `accepted as #${shortRun(reply.run)}${reply.duplicate ? ' (duplicate)' : ''}`;
     case 'cancelled':
       return 'cancelled';
     case 'final':
-      return 'too late, it had ended';
+      return 'the run had already ended';
     case 'unknownRun':
       return 'no such run';
     case 'run':

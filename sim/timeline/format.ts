@@ -8,7 +8,7 @@ export const LINES_BEFORE_VIOLATION = 30;
 
 const words: Readonly<Record<EventKind, string>> = {
   fault: 'fault',
-  heal: 'mended',
+  heal: 'heal',
   leader: 'LEADER',
   members: 'members',
   plan: 'plan',
@@ -16,7 +16,7 @@ const words: Readonly<Record<EventKind, string>> = {
   run: 'run',
   client: 'client',
   read: 'read',
-  note: 'says',
+  note: 'log',
   detail: '·',
   violation: '✗',
 };
@@ -45,7 +45,7 @@ export function formatEvent(
 
 /** Returns the legend of the state letters, which is printed before the first event. */
 export function legend(nodes: number): string {
-  return nodes === 0 ? '' : `one letter for each node: ${LEGEND}`;
+  return nodes === 0 ? '' : `node states, one letter per node: ${LEGEND}`;
 }
 
 /** A ring buffer of the latest events, kept so that they can be shown after a violation. */

@@ -19,10 +19,10 @@ export interface Reign {
 type Say = (kind: 'leader' | 'detail', who: string, text: string) => void;
 
 const roleWords: Readonly<Record<Role, string>> = {
-  follower: 'follows',
-  preCandidate: 'asks whether it would be elected',
-  candidate: 'asks for votes',
-  leader: 'leads',
+  follower: 'follower',
+  preCandidate: 'pre-candidate',
+  candidate: 'candidate',
+  leader: 'leader',
 };
 
 export class Leadership {
@@ -69,7 +69,7 @@ export class Leadership {
       this.#say(
         'leader',
         name,
-        `leads no more (term ${known}${term > known ? `, now it knows of term ${term}` : ''})`,
+        `steps down (term ${known}${term > known ? `, has seen term ${term}` : ''})`,
       );
     }
     this.#detail(name, role, term);
@@ -107,7 +107,7 @@ export class Leadership {
         ? `first leader of cell ${cell.slice(0, 8)}`
         : describeBefore(before, now);
     this.#add({ node: name, term, cell, since: now, until: undefined, claims: 0, results: 0 });
-    this.#say('leader', name, `leads in term ${term}; ${story}`);
+    this.#say('leader', name, `becomes leader in term ${term}; ${story}`);
   }
 
   /** Reopens the period of a leader that was paused and not replaced. */
@@ -133,10 +133,10 @@ export class Leadership {
 function describeBefore({ node, term, since, until, claims, results }: Reign, now: number): string {
   const gap =
     until === undefined
-      ? `${node} may not know it yet`
-      : `nobody led for ${Math.round(now - until)} ms`;
+      ? `${node} may not have noticed yet`
+      : `no leader for ${Math.round(now - until)} ms`;
   const length = (((until ?? now) - since) / 1000).toFixed(1);
-  return `${gap}; before it ${node} for ${length} s in term ${term} (${claims} claims, ${results} results)`;
+  return `${gap}; previous leader ${node} for ${length} s in term ${term} (${claims} claims, ${results} results)`;
 }
 
 export function describeConfig({ voters, outgoing, standbys }: Config): string {
@@ -145,6 +145,6 @@ export function describeConfig({ voters, outgoing, standbys }: Config): string {
   const change =
     outgoing.length === 0
       ? `voters ${names(voters)}`
-      : `voters ${names(outgoing)} → ${names(voters)} (both majorities count)`;
+      : `voters ${names(outgoing)} → ${names(voters)} (joint configuration)`;
   return standbys.length === 0 ? change : `${change}; standbys ${names(standbys)}`;
 }

@@ -9,7 +9,7 @@ import type { SimNode } from '../sim-node.ts';
 const STRIP_NODES_MAX = 16;
 
 export const LEGEND =
-  'L leads · v votes · c asks for votes · s standby · w worker · . looks for a cell · / cut off from the leader · z paused · - down';
+  'L leader · v voter · c candidate · s standby · w worker · . searching for a cell · / cut off from the leader · z paused · - down';
 
 export function stripOf(cluster: Cluster): string {
   if (cluster.nodes.length > STRIP_NODES_MAX) return '';

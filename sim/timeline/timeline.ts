@@ -16,9 +16,9 @@ import { WorkStory } from './work.ts';
 /** Node log events that the timeline already reports in its own lines. */
 const TOLD_OTHERWISE = /^(?:leader-elected|membership):/;
 const QUIET_NOTES = /^(?:session-opened|cell-joining):/;
-const MENDS = /^(?:heal|goes on|starts|ends:|is fast again)/;
+const MENDS = /^(?:heal|resumes|starts|ends:|is fast again|regains|its disk recovers)/;
 /** Matches the trace lines that suspend a node's leadership. */
-const STOPPED = /^(?:is paused|falls asleep)/;
+const STOPPED = /^(?:is paused|is suspended)/;
 
 export class Timeline {
   /** The virtual time in ms that the timeline shows as 0. */

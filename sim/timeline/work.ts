@@ -81,7 +81,7 @@ export class WorkStory {
     who: string,
   ): 0 | 1 {
     const name = `${runName(run, event)}: ${moduleName(run, event.module)}`;
-    const on = this.#holders.get(holderKey(event)) ?? 'nobody';
+    const on = this.#holders.get(holderKey(event)) ?? 'no node';
     const note = event.note === '' ? '' : `: ${readable(shownNote(event.note))}`;
     switch (event.phase) {
       // The separate `expanded` event reports the number of items.
@@ -115,7 +115,7 @@ export class WorkStory {
           this.#say(
             command?.type === 'results' ? 'result' : 'plan',
             who,
-            `${name} is free again after ${on} (fence ${fenceText(event.fence)})${note}`,
+            `${name} is requeued from ${on} (fence ${fenceText(event.fence)})${note}`,
           );
         return 0;
       case 'cancelled':
@@ -182,28 +182,28 @@ export class WorkStory {
         this.#say(
           'note',
           who,
-          `${readable(event.node)} ${event.on ? 'takes no more work' : 'takes work again'}`,
+          `${readable(event.node)} ${event.on ? 'is drained' : 'is undrained'}`,
         );
         return;
       case 'closed':
-        this.#say('members', who, `cell closed; ${event.senior.slice(0, 8)} takes over`);
+        this.#say('members', who, `cell closed; merged into ${event.senior.slice(0, 8)}`);
         return;
       case 'runPaused':
         this.#say(
           'run',
           who,
-          `${runName(runOf(event.run), event)} ${event.on ? 'is paused' : 'goes on'}`,
+          `${runName(runOf(event.run), event)} ${event.on ? 'is paused' : 'is resumed'}`,
         );
         return;
       case 'hedge':
         this.#say(
           'detail',
           who,
-          `module ${event.module} of ${runName(runOf(event.run), event)}: ${event.on ? 'a second copy' : 'one of two copies ended'}, claim ${fenceText(event.fence)}`,
+          `module ${event.module} of ${runName(runOf(event.run), event)}: ${event.on ? 'hedge started' : 'one of its two executions ended'}, claim ${fenceText(event.fence)}`,
         );
         return;
       case 'queuePaused':
-        this.#say('note', who, `the queue ${event.on ? 'is paused' : 'goes on'}`);
+        this.#say('note', who, `the queue ${event.on ? 'is paused' : 'is resumed'}`);
         return;
       case 'checkpointed':
         this.#say(
@@ -216,11 +216,15 @@ export class WorkStory {
         this.#say(
           'detail',
           who,
-          `${runName(runOf(event.run), event)}: files of ${moduleName(runOf(event.run), event.module)} are being copied, its room is free`,
+          `${runName(runOf(event.run), event)}: outputs of ${moduleName(runOf(event.run), event.module)} are being replicated; its resources are released`,
         );
         return;
       case 'runTurn':
-        this.#say('detail', who, `${runName(runOf(event.run), event)} has its turn`);
+        this.#say(
+          'detail',
+          who,
+          `${runName(runOf(event.run), event)} is next in its concurrency group`,
+        );
         return;
       case 'runAdopted':
       case 'rivals':
@@ -244,7 +248,7 @@ export class WorkStory {
       this.#say(
         verdict === 'stale' ? 'result' : 'detail',
         who,
-        `${runName(record, { run })}: ${moduleName(record, module)}: result under fence ${fenceText(fence)} refused (${verdict})`,
+        `${runName(record, { run })}: ${moduleName(record, module)}: result under fence ${fenceText(fence)} rejected (${verdict})`,
       );
     }
   }

@@ -63,13 +63,13 @@ test('mistakes', () => {
     [['--nodes'], /--nodes needs a value/],
     [['--nodes', '--trace'], /--nodes needs a value/],
     [['--nodes', '0'], /--nodes 0: expected a whole number from 1 to 1000/],
-    [['--seed', '1', '--seed', '2'], /--seed is given twice/],
+    [['--seed', '1', '--seed', '2'], /--seed was given more than once/],
     [
       ['--mutant', 'no-preevote'],
-      /--mutant no-preevote: there is none of this name, did you mean no-prevote\?/,
+      /--mutant no-preevote: unknown mutant, did you mean no-prevote\?/,
     ],
-    [['--at', '5s heal'], /--at goes with --pipeline FILE only/],
-    [['--pipeline', 'p.yaml', '--minutes', '3'], /--minutes does not go with --pipeline/],
+    [['--at', '5s heal'], /--at requires --pipeline FILE/],
+    [['--pipeline', 'p.yaml', '--minutes', '3'], /--minutes cannot be used with --pipeline/],
     [
       ['--pipeline', 'p.yaml', '--duration', 'fast'],
       /--duration fast: expected a number with ms, s/,

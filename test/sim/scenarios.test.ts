@@ -102,7 +102,7 @@ test('the command: exit codes, the story of a failure, a page', (t) => {
   assert.equal(run('many-jobs', '--seed', '4', '--trace'), 0);
   assert.ok(
     told.some((line) => line.includes('many-jobs: seven workers')) &&
-      told.at(-1)?.startsWith('many-jobs seed 4: ends well, virtual'),
+      told.at(-1)?.startsWith('many-jobs seed 4: passed, virtual'),
     told.slice(-3).join('\n'),
   );
 });
@@ -110,13 +110,13 @@ test('the command: exit codes, the story of a failure, a page', (t) => {
 test('a name that is mistyped', () => {
   assert.equal(scenarioNamed('prevote-deadlock').number, '12');
   assert.throws(() => scenarioNamed('prevote-deadlok'), {
-    message: /there is none of this name, did you mean prevote-deadlock\?/,
+    message: /unknown scenario, did you mean prevote-deadlock\?/,
   });
   assert.throws(() => parseArguments(['--scenario', 'blackout', '--nodes', '3']), {
-    message: /--nodes does not go with --scenario/,
+    message: /--nodes cannot be used with --scenario/,
   });
   assert.throws(() => parseArguments(['--pipeline', 'p.yaml', '--scenario', 'blackout']), {
-    message: /--scenario does not go with --pipeline/,
+    message: /--scenario cannot be used with --pipeline/,
   });
   assert.deepEqual(
     [

@@ -105,9 +105,9 @@ test('the command prints options and figures, and exits 2 on bad arguments and 1
   assert.equal(nowhere.status, 2, 'before anything is simulated');
   assert.match(
     nowhere.output,
-    /^--html no\/such\/folder\/page\.html: the folder .*no\/such\/folder does not exist\n/,
+    /^--html no\/such\/folder\/page\.html: the directory .*no\/such\/folder does not exist\n/,
   );
-  assert.match(main('--html', 'sim').output, /^--html sim: this is a folder, expected a file\n/);
+  assert.match(main('--html', 'sim').output, /^--html sim: expected a file, found a directory\n/);
   const mutant = main(
     '--seed',
     'main',

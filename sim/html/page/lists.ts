@@ -148,7 +148,7 @@ export function endColour(ended: number): string {
 
 const kindWords: Readonly<Record<(typeof EVENT_KINDS)[number], string>> = {
   fault: '⚡ fault',
-  heal: '✚ mended',
+  heal: '✚ heal',
   leader: '★ leader',
   members: '● members',
   plan: '→ plan',
@@ -156,7 +156,7 @@ const kindWords: Readonly<Record<(typeof EVENT_KINDS)[number], string>> = {
   run: '▶ run',
   client: '◇ client',
   read: '◇ read',
-  note: '· says',
+  note: '· log',
   violation: '✗ violation',
 };
 

@@ -49,13 +49,13 @@ export class Stage {
     const [leader, ...others] = this.#model.leaders(nodes);
     const line = byId('leader');
     line.className = leader === undefined ? 'leader none' : 'leader';
-    if (leader === undefined) line.textContent = '○ nobody leads';
+    if (leader === undefined) line.textContent = '○ no leader';
     else {
       const paused = leader.state === 'paused' ? ', but is paused' : '';
       const also = others
         .map(({ name, term, cell }) =>
           cell === leader.cell
-            ? `; ${name} still believes to lead term ${term}`
+            ? `; ${name} still considers itself leader of term ${term}`
             : `; ${name} leads cell ${cell}`,
         )
         .join('');
@@ -89,7 +89,7 @@ export class Stage {
     }
     for (const draw of broken) drawn.push(...draw());
     const words = [
-      cut.length === 0 ? '' : `✕ cut: ${describePaths(cut.sort(byFirst))}`,
+      cut.length === 0 ? '' : `✕ partitioned: ${describePaths(cut.sort(byFirst))}`,
       clogged.length === 0 ? '' : `clogged: ${describePaths(clogged.sort(byFirst))}`,
     ];
     byId('broken').textContent = words.filter((text) => text !== '').join(' · ');
@@ -185,16 +185,16 @@ export function lookOf({ state, role }: NodeNow): Look {
     };
   switch (role) {
     case 'leader':
-      return { shape: 'leads', pill: 'lead', icon: '★', word: 'leads' };
+      return { shape: 'leads', pill: 'lead', icon: '★', word: 'leader' };
     case 'candidate':
-      return { shape: 'asks', pill: 'warn', icon: '?', word: 'asks for votes' };
+      return { shape: 'asks', pill: 'warn', icon: '?', word: 'candidate' };
     case 'voter':
-      return { shape: 'votes', pill: 'ok', icon: '●', word: 'votes' };
+      return { shape: 'votes', pill: 'ok', icon: '●', word: 'voter' };
     case 'standby':
       return { shape: 'plain', pill: '', icon: '◐', word: 'standby' };
     case 'worker':
       return { shape: 'plain', pill: '', icon: '○', word: 'worker' };
     case 'seeking':
-      return { shape: 'plain', pill: 'warn', icon: '…', word: 'looks for a cell' };
+      return { shape: 'plain', pill: 'warn', icon: '…', word: 'searching for a cell' };
   }
 }

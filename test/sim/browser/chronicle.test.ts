@@ -21,23 +21,23 @@ function told(deeds: string): string[] {
 
 test('a leader dies in the middle of the work, and comes back', () => {
   assert.deepEqual(told('500ms+submit+thumbnails;3500ms+kill+leader;14000ms+start+all'), [
-    'thumbnails begins: 14 steps.',
+    'thumbnails starts with 14 modules.',
     'X is killed.',
-    'X is elected and leads.',
-    'X does not answer: 3 steps that it had begin again elsewhere.',
-    'thumbnails is done after … s. 3 steps had to begin again, and each counts once.',
-    'From here on X, X and X vote.',
-    'X starts again.',
-    'From here on all 5 machines vote.',
+    'X is elected leader.',
+    'X is not responding, so 3 modules are requeued.',
+    'thumbnails succeeded after … s. 3 modules had to restart, and each was recorded once.',
+    'The voters are now X, X and X.',
+    'X restarts.',
+    'The voters are now all 5 nodes.',
   ]);
 });
 
 test('whoever does not know that it was replaced finds out', () => {
   const [, cut, ...rest] = told('500ms+submit+film;4000ms+cut+leader,follower;16000ms+heal');
-  assert.match(cut ?? '', /^Parts of the network are cut: X X( X)? \| X X( X)?\.$/);
-  assert.equal(rest[0], 'X leads no more: without a majority behind it, it may decide nothing.');
-  assert.match(rest[1] ?? '', /^X is elected and leads(, after … s without a leader)?\.$/);
-  assert.ok(rest.includes('All machines reach each other again.'));
+  assert.match(cut ?? '', /^The network is partitioned: X X( X)? \| X X( X)?\.$/);
+  assert.equal(rest[0], 'X steps down as leader because it has no quorum.');
+  assert.match(rest[1] ?? '', /^X is elected leader( after … s without a leader)?\.$/);
+  assert.ok(rest.includes('The network is healed: all nodes can reach each other.'));
 });
 
 test('what changes nothing is not told', () => {
@@ -47,10 +47,10 @@ test('what changes nothing is not told', () => {
 test('without a leader, work waits, and somebody says so', () => {
   const lines = told('1s+power+all;2s+submit+letters;6s+start+all');
   assert.deepEqual(lines.slice(0, 4), [
-    'All 5 machines lose power.',
-    'Nobody leads who could take letters: it is offered again until somebody does.',
-    'All 5 machines start again.',
-    'X is elected and leads, after … s without a leader.',
+    'All 5 nodes lose power.',
+    'There is no leader to accept letters. The client retries until there is one.',
+    'All 5 nodes restart.',
+    'X is elected leader after … s without a leader.',
   ]);
-  assert.ok(lines.includes('letters begins: 10 steps.'));
+  assert.ok(lines.includes('letters starts with 10 modules.'));
 });

@@ -100,7 +100,9 @@ test('a cluster as somebody has it: who leads, who votes, who is away, what runs
   const after = session.view();
   assert.notEqual(after.leader, 4);
   assert.ok(
-    after.happened.some(({ text }) => /^eider does not answer: 2 steps .* again/.test(text)),
+    after.happened.some(({ text }) =>
+      /^eider is not responding, so 2 modules are requeued/.test(text),
+    ),
   );
   assert.equal(after.runs[0]?.phase, 'succeeded');
   assert.equal(after.violation, undefined);
@@ -120,22 +122,22 @@ test('a step waits for the only machine that has what it requires', () => {
 
 test('what cannot be played is refused in words', () => {
   const wrong: readonly (readonly [string, RegExp])[] = [
-    ['machines=a:1,a:1', /^machines: "a" is there twice$/],
+    ['machines=a:1,a:1', /^machines: duplicate node name "a"$/],
     ['machines=a', /^machines: "a" has no slots; expected name:slots$/],
     ['machines=a:x', /^machines: "a:x" has no slots; expected name:slots$/],
     ['machines=a:2000', /^machines: a has 2000 slots; expected 0 to 1024$/],
-    [
-      'machines=a:1&first=2',
-      /^first, away: each is a machine from 1 to 1 and stands there once, not 2$/,
-    ],
-    ['machines=a:1&first=x', /^first: expected numbers of machines, such as 1,3$/],
-    ['machines=a:1&away=1', /^away: somebody has to be there$/],
-    ['do=5s+kill+9', /^do '5s kill 9': there is no node "9"\. There are n1 to n3/],
-    ['do=5s+kill+1;4s+start+1', /^do: 4000 ms is before what stands in front of it$/],
+    ['machines=a:1&first=2', /^first, away: expected distinct node numbers from 1 to 1, found 2$/],
+    ['machines=a:1&first=x', /^first: expected node numbers, such as 1,3$/],
+    ['machines=a:1&away=1', /^away: at least one node must be up$/],
+    ['do=5s+kill+9', /^do '5s kill 9': unknown node "9"\. The nodes are n1 to n3/],
+    ['do=5s+kill+1;4s+start+1', /^do: 4000 ms is earlier than the previous action$/],
     ['do=2h+kill+1', /^do: 7200000 ms is more than 3600000 ms$/],
-    ['seed=%', /^the address is damaged at "%"$/],
-    ['x'.repeat(9000), /^the address has more than 8000 characters$/],
-    ['do=1s+submit+nothing', /^there is no work "nothing"; there are thumbnails, film, letters$/],
+    ['seed=%', /^the link has invalid URL encoding at "%"$/],
+    ['x'.repeat(9000), /^the link is longer than 8000 characters$/],
+    [
+      'do=1s+submit+nothing',
+      /^unknown pipeline "nothing"; choose one of thumbnails, film, letters$/,
+    ],
   ];
   for (const [address, message] of wrong)
     assert.throws(() => new Session(decodeStory(address)), { message }, address.slice(0, 40));
@@ -150,7 +152,7 @@ test('what names nobody is refused, so that all that was done has an address', (
     { type: 'cutOneWay', from: [0], to: [] },
   ];
   for (const action of nobody)
-    assert.throws(() => session.act(action), /which nodes\?|there is no node/);
+    assert.throws(() => session.act(action), /expected nodes|unknown node/);
   assert.deepEqual(session.story.deeds, []);
 });
 

@@ -64,12 +64,12 @@ test('messages and log entries with what came later', () => {
   story.append({ type: 'level', now: 1, level: 1 });
   story.says(/the log entry level/);
   story.append({ type: 'submit', now: 1, requestKey: 'k', spec: described });
-  story.says(/words that came later/);
+  story.says(/newer pipeline keys/);
   const bytes = encodeSpec(described);
   const runSpec = workMessages.find((message) => message.type === 'runSpec')!;
   const whole = { ...runSpec, offset: 0, total: bytes.length, bytes };
   story.checker.sent(story.newer, story.older, 'work', encodeWork(whole, 0));
-  story.says(/words that came later/);
+  story.says(/newer pipeline keys/);
 });
 
 test('a level that rises while a member is old, and one that does not rise', () => {
@@ -78,9 +78,9 @@ test('a level that rises while a member is old, and one that does not rise', () 
   story.raised(1, 7);
   story.reports.none();
   story.raised(1, 8);
-  story.says(/does not rise/);
+  story.says(/not an increase/);
   story.newer.raft.log = [entry(1, 1, 'config', '', config(['new', 'old']))];
   story.newer.level = 2;
   story.raised(2, 9);
-  story.says(/old cannot read/);
+  story.says(/member old supports only level 0/);
 });

@@ -244,9 +244,9 @@ test('stale reads never go back within a session; between sessions they may', ()
   const ahead = (): Story => story().whole(local('n1.1'), looks('running', a, ''));
   fails(
     ahead().whole(local('n1.1'), looks('running', '', '')),
-    /^a stale read goes back: .*\[·, ·\], after .*\[succeeded 5 1f, ·\]$/,
+    /^a stale read went backwards: .*\[·, ·\], after .*\[succeeded 5 1f, ·\]$/,
   );
-  fails(ahead().whole(local('n1.1'), unknownRun), /^a stale read goes back/);
+  fails(ahead().whole(local('n1.1'), unknownRun), /^a stale read went backwards/);
   passes(
     ahead()
       .whole(local('n1.2'), looks('running', '', ''))
@@ -257,7 +257,7 @@ test('stale reads never go back within a session; between sessions they may', ()
   overlapping.whole(local('n1.1'), looks('succeeded', a, b));
   slow.returned(looks('running', a, ''));
   passes(overlapping);
-  fails(overlapping.whole(local('n1.1'), looks('running', a, '')), /^a stale read goes back/);
+  fails(overlapping.whole(local('n1.1'), looks('running', a, '')), /^a stale read went backwards/);
 });
 
 test('a run whose submit is not in the history may be in any state at first, and then moves forward', () => {

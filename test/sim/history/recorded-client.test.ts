@@ -180,12 +180,15 @@ test('what is no history is refused with its line or event', () => {
   assert.throws(() => parseHistory('\n{'), /^SyntaxError: line 2: not JSON: \{/);
   assert.throws(
     () => parseHistory(JSON.stringify({ ...begin, call: { type: 'submit' } })),
-    /^SyntaxError: line 1: no event of a history \(call\.key: /,
+    /^SyntaxError: line 1: not a history event \(call\.key: /,
   );
-  assert.throws(() => parseHistory(JSON.stringify({ ...begin, extra: 1 })), /line 1: no event/);
-  assert.throws(() => operationsOf([begin, begin]), /event 2: operation 1 of c1 begins twice/);
+  assert.throws(
+    () => parseHistory(JSON.stringify({ ...begin, extra: 1 })),
+    /line 1: not a history event/,
+  );
+  assert.throws(() => operationsOf([begin, begin]), /event 2: operation 1 of c1 starts twice/);
   assert.throws(() => operationsOf([begin, end, end]), /event 3: operation 1 of c1 ends twice/);
-  assert.throws(() => operationsOf([end]), /event 1: operation 1 of c1 ends without having begun/);
+  assert.throws(() => operationsOf([end]), /event 1: operation 1 of c1 ends without starting/);
 });
 
 test('several recorders on one clock: by time, what happens at one instant overlaps', () => {
@@ -240,7 +243,7 @@ test('the command: exit codes 0, 2 and 12, and a text that says what is wrong [f
   assert.equal(check(good, bad).status, 12);
   const unreadable = check(broken);
   assert.equal(unreadable.status, 2);
-  assert.match(unreadable.output, /broken\.jsonl: line 1: no event of a history/);
+  assert.match(unreadable.output, /broken\.jsonl: line 1: not a history event/);
   assert.equal(check().status, 2);
   const empty = join(folder, 'empty.jsonl');
   writeFileSync(empty, '\n');

@@ -48,7 +48,7 @@ test('without faults: as long as its critical path', async (t) => {
   const { exitCode, row } = await run(t);
   assert.equal(exitCode, EXIT_OK);
   assert.match(row('pipeline'), /^encode: 4 modules on 5 nodes with 2 cpu each/);
-  assert.match(row('note'), /^1 of 4 modules do not declare a duration: 1 s each/);
+  assert.match(row('note'), /^1 of 4 modules do not declare a duration; using 1 s for each/);
   // Executions vary by a fifth.
   assert.match(row('result'), /^✓ succeeded after [5-7]\.\d+ s$/);
   assert.equal(row('modules'), '4 of 4 recorded, none twice; 4 executions, none repeated');
@@ -66,7 +66,10 @@ test('the leader cut off with one other, then healed: later, and every result re
   assert.equal(exitCode, EXIT_OK);
   assert.match(row('result'), /^✓ succeeded after \d+\.\d+ s; without faults [5-7]\.\d+ s \(\+\d/);
   assert.match(row('modules'), /^4 of 4 recorded, none twice; /);
-  assert.match(row('leaders'), /^n\d to 2\.\d+ s, nobody for \d+.*to the end; without a leader /);
+  assert.match(
+    row('leaders'),
+    /^n\d until 2\.\d+ s, no leader for \d+.*until the end; .* without a leader in total$/,
+  );
 });
 
 test('a majority that never comes back: it says so, and why', async (t) => {
@@ -81,7 +84,7 @@ test('a majority that never comes back: it says so, and why', async (t) => {
   assert.equal(exitCode, EXIT_PENDING);
   assert.match(
     row('result'),
-    /^○ has not ended: \d of 4 modules open; nobody leads; n1 down, n2 down, n3 down$/,
+    /^○ not finished: \d of 4 modules unfinished; there is no leader; n1 down, n2 down, n3 down$/,
   );
   // Times count from the submission.
   assert.ok(
@@ -95,7 +98,7 @@ test('a list in the file is gone over; one that a module makes is known only whe
     'name: lists\nmodules:\n  each: { foreach: [a, b, c], run: convert }\n  list: { run: ls, outputs: { all: "*" } }\n  made: { needs: [list], foreach: "${{ needs.list.outputs.all }}", run: convert }\n';
   const { exitCode, row, lines } = await runText(t, text, []);
   assert.equal(exitCode, EXIT_OK, lines.join('\n'));
-  assert.match(row('note'), /^made: executed once, since /);
+  assert.match(row('note'), /^made: simulated as one execution, because /);
   assert.equal(row('modules'), '6 of 6 recorded, none twice; 5 executions, none repeated');
 });
 
@@ -143,12 +146,12 @@ test('what does not fit is refused before anything is simulated', async (t) => {
     ['--nodes', '3', '--at', '1s cut d'],
   ])
     assert.equal((await run(t, ...argv)).exitCode, EXIT_USAGE);
-  assert.match(errors[0] ?? '', /^--at '2s kill n6': there is no node "n6"/);
+  assert.match(errors[0] ?? '', /^--at '2s kill n6': unknown node "n6"/);
   assert.match(
     errors[1] ?? '',
-    /^--duration splitt=…: the pipeline has no module of this name, did you mean split\?/,
+    /^--duration splitt=…: the pipeline has no module with this name, did you mean split\?/,
   );
-  assert.match(errors[2] ?? '', /^--script no-such-file: there is no such file/);
+  assert.match(errors[2] ?? '', /^--script no-such-file: no such file/);
   assert.match(errors[3] ?? '', /unknown parameter `crf`/);
-  assert.match(errors[4] ?? '', /There are n1 to n3 \(or a to c\)/);
+  assert.match(errors[4] ?? '', /The nodes are n1 to n3 \(or a to c\)/);
 });

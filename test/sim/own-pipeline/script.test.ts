@@ -55,24 +55,24 @@ test('every form', () => {
 test('errors quote the line and name what would fit', () => {
   const cases: readonly (readonly [string, RegExp])[] = [
     ['5 cut a|b', /^--at '5 cut a\|b': "5" is not a time; expected a number with ms, s, m/],
-    ['5s cot a|b', /there is no fault "cot", did you mean cut\? There are cut, heal, kill/],
+    ['5s cot a|b', /unknown fault "cot", did you mean cut\? The faults are cut, heal, kill/],
     ['5s partition a|b', /did you mean cut\?/],
     ['5s', /expected one of cut, heal/],
-    ['5s cut', /which nodes\? For example/],
+    ['5s cut', /expected nodes, for example/],
     [
       '5s cut a|f',
-      /there is no node "f"\. There are n1 to n5 \(or a to e\), leader, follower, all/,
+      /unknown node "f"\. The nodes are n1 to n5 \(or a to e\), leader, follower, all/,
     ],
-    ['5s kill laeder', /there is no node "laeder", did you mean leader\?/],
-    ['5s kill n0', /there is no node "n0"/],
+    ['5s kill laeder', /unknown node "laeder", did you mean leader\?/],
+    ['5s kill n0', /unknown node "n0"/],
     ['5s cut a,b|b,c', /n2 is named twice/],
-    ['5s cut all', /"all" has no other side/],
+    ['5s cut all', /"all" cannot be one side of a partition/],
     [
       '5s heal for 3s',
-      /"for" goes with cut, kill, power, pause, sleep, slow; heal is not something that ends/,
+      /"for" cannot be used with heal, only with cut, kill, power, pause, sleep, slow/,
     ],
     ['5s cut a|b for ever', /"ever" after "for" is not a duration/],
-    ['5s slow n1', /expected nodes and how long a turn takes/],
+    ['5s slow n1', /expected nodes and the duration of an event-loop turn/],
   ];
   for (const [text, message] of cases)
     assert.throws(() => parseScriptLine(text, '--at', 5), { message });
@@ -86,7 +86,7 @@ test('a file: comments, empty lines, and the number of the line that is wrong', 
     ['5s cut a|b', '20s heal'],
   );
   assert.throws(() => parseScript('5s heal\n\n6s hael\n', 'story.txt', 3), {
-    message: /^story\.txt:3 '6s hael': there is no fault "hael", did you mean heal\?/,
+    message: /^story\.txt:3 '6s hael': unknown fault "hael", did you mean heal\?/,
   });
 });
 

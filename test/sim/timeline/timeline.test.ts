@@ -52,7 +52,7 @@ test('a crash of the leader: who took over, how long nobody led, which modules m
   assert.match(
     change ?? '',
     new RegExp(
-      `^${next} leads in term \\d+; nobody led for \\d+ ms; before it ${leader} for [\\d.]+ s in term \\d+ \\([1-9]\\d* claims, [1-9]\\d* results\\)$`,
+      `^${next} becomes leader in term \\d+; no leader for \\d+ ms; previous leader ${leader} for [\\d.]+ s in term \\d+ \\([1-9]\\d* claims, [1-9]\\d* results\\)$`,
     ),
   );
   const plans = texts('plan');
