@@ -149,7 +149,7 @@ test('a bad value is quoted with where it came from and what is allowed', () => 
     [
       {},
       { SKEIN_BLOB_BANDWIDTH: '1KiB' },
-      /SKEIN_BLOB_BANDWIDTH is "1KiB", but must be .*\(a second, 64 KiB at least; 0B = no limit\)/,
+      /SKEIN_BLOB_BANDWIDTH is "1KiB", but must be .*\(per second; at least 64 KiB, or 0B for no limit\)/,
     ],
     [
       { profile: 'wierd' },

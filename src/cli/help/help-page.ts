@@ -24,9 +24,7 @@ export function helpPageOf(command: DocumentedCommand): HelpPage {
   const { doc, commands, registeredArguments } = command;
   const name = fullName(command);
   const isGroup = commands.length > 0;
-  const aliases = command
-    .aliases()
-    .map((alias) => `Alias: \`${fullName(command.parent!)} ${alias}\``);
+  const aliases = command.aliases().map((alias) => `Alias: \`${alias}\``);
   const operands = isGroup ? ['<command>'] : registeredArguments.map(argumentTerm);
   return {
     name,
