@@ -55,7 +55,7 @@ scenario('the page', { size: 3, skip: noBrowser }, async (cluster, step) => {
     await page.getByRole('heading', { name: /^shrink \(<b>two<\/b>\.jpg\) failed/ }).waitFor();
     await page.getByText('<img src=x onerror=alert(1)> is no picture').first().waitFor();
     await page
-      .getByText(/needs label gpu/)
+      .getByText(/requires label gpu/)
       .first()
       .waitFor();
     await assertAccessible(page);

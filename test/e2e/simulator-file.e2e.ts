@@ -21,7 +21,7 @@ scenario('the simulator as a file', oneNode, async (cluster, step) => {
       await page.getByText(/^anser is the leader\. .* 2 voter failures/).waitFor();
       await page.getByRole('button', { name: /^Kill anser/ }).click();
       await page.getByText('anser is killed.').waitFor();
-      await page.getByText(/is elected and leads/).waitFor();
+      await page.getByText(/is elected leader/).waitFor();
       await assertAccessible(page);
       assert.deepEqual(wrong, []);
       await page.close();
@@ -30,7 +30,7 @@ scenario('the simulator as a file', oneNode, async (cluster, step) => {
     await step('saved from the page of a node: it plays what was played there', async () => {
       const there = await openPage(cluster.node('n0'), '/simulator');
       await there.page.getByRole('button', { name: 'Encode a film' }).click();
-      await there.page.getByText('film begins: 26 steps.').waitFor();
+      await there.page.getByText('film starts with 26 modules.').waitFor();
       const saving = there.page.waitForEvent('download');
       await there.page.getByRole('button', { name: 'Save as a file' }).click();
       const download = await saving;
@@ -39,7 +39,7 @@ scenario('the simulator as a file', oneNode, async (cluster, step) => {
       assert.deepEqual(there.wrong, []);
       await there.page.close();
       const { page, wrong } = await openAddress(addressOf('saved.html'));
-      await page.getByText('film begins: 26 steps.').waitFor();
+      await page.getByText('film starts with 26 modules.').waitFor();
       assert.deepEqual(wrong, []);
       await page.close();
     });

@@ -70,7 +70,20 @@ function jsonWriter({ output, bindings = () => ({}), now = Date.now }: LogInit):
 
 const colours = { debug: 'dim', info: 'cyan', warn: 'yellow', error: 'red' } as const;
 
-function prettyWriter({ output, colour = false, now = Date.now }: LogInit): Write {
+/** Fields that describe the consensus protocol and matter only when debugging it. */
+const protocolFields: ReadonlySet<string> = new Set([
+  'cell',
+  'term',
+  'session',
+  'type',
+  'voters',
+  'standbys',
+  'removed',
+]);
+const PEER_ID = /\b12D3Koo\w{45}/;
+
+/** Returns the writer for people. It omits protocol fields and peer IDs from `info` lines, unless the log level is `debug`. */
+function prettyWriter({ level: minimum, output, colour = false, now = Date.now }: LogInit): Write {
   const paint = (style: (typeof colours)[NoteLevel], text: string): string =>
     colour ? styled(style, text) : text;
   return ({ level, message, data }) => {
@@ -78,7 +91,11 @@ function prettyWriter({ output, colour = false, now = Date.now }: LogInit): Writ
     const two = (value: number): string => String(value).padStart(2, '0');
     const time = `${two(at.getHours())}:${two(at.getMinutes())}:${two(at.getSeconds())}.${String(at.getMilliseconds()).padStart(3, '0')}`;
     const { err, ...rest } = data;
+    const isBrief = level === 'info' && minimum !== 'debug';
     const pairs = Object.entries(rest)
+      .filter(
+        ([key, value]) => !isBrief || !(protocolFields.has(key) || PEER_ID.test(shown(value))),
+      )
       .map(([key, value]) => `${key}=${shown(value)}`)
       .join(' ');
     const stack =

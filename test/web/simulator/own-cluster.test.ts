@@ -102,7 +102,7 @@ test('the chosen node fails, and its modules restart elsewhere', () => {
   const { runs, happened } = session.view();
   assert.match(runs[0]!.name, /^film #w3mk#/);
   assert.equal(runs[0]!.phase, 'succeeded');
-  assert.match(happened.map(({ text }) => text).join(' '), /chen does not answer: 1 step /);
+  assert.match(happened.map(({ text }) => text).join(' '), /chen is not responding, so 1 module /);
 });
 
 test('handles duplicate names, empty names, dead nodes and too many nodes', () => {

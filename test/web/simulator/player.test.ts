@@ -88,14 +88,14 @@ test('an action after a rewind starts a new branch', async () => {
     ['up', 'up', 'up', 'up', 'paused'],
   );
   const told = player.happened.value.map(({ text }) => text);
-  assert.equal(told.filter((text) => text === 'thumbnails begins: 14 steps.').length, 1);
-  assert.ok(told.includes('eider stands still.') && !told.includes('anser is killed.'));
+  assert.equal(told.filter((text) => text === 'thumbnails starts with 14 modules.').length, 1);
+  assert.ok(told.includes('eider is paused.') && !told.includes('anser is killed.'));
 });
 
 test('an invalid action reports an error and leaves the simulation usable', async () => {
   const player = await opened();
   await player.act({ type: 'submit', work: 'nothing' });
-  assert.match(player.refusal.value, /no work "nothing"; there are thumbnails/);
+  assert.match(player.refusal.value, /unknown pipeline "nothing"; choose one of thumbnails/);
   await player.act({ type: 'kill', nodes: [1] });
   assert.equal(player.refusal.value, '');
   assert.equal(player.view.value!.machines[1]!.state, 'down');

@@ -18,26 +18,29 @@ interface Seen {
 
 const claims: Readonly<Record<string, (seen: Seen) => void>> = {
   'Leader crash': ({ told }) => {
-    assert.match(told, /is killed\.\n\w+ is elected and leads\.\n\w+ does not answer: \d steps? /);
+    assert.match(
+      told,
+      /is killed\.\n\w+ is elected leader\.\n\w+ is not responding, so \d modules? /,
+    );
   },
   'Power outage': ({ views, told }) => {
     assert.ok(views.some(({ machines }) => machines.every(({ state }) => state === 'down')));
     const before = views.findLast(({ nowMs }) => nowMs < 5000)!.runs[0]!.modules;
     assert.ok(before.split('s').length > 2, 'some modules finish before the outage');
-    assert.match(told, /thumbnails is done after .* \d steps? had to begin again/);
+    assert.match(told, /thumbnails succeeded after .* \d modules? had to restart/);
   },
   'Network partition': ({ told }) => {
-    assert.match(told, /\w+ leads no more: .*\n\w+ is elected and leads[,.]/);
+    assert.match(told, /\w+ steps down as leader .*\n\w+ is elected leader[ .]/);
   },
   'One-way network failure': ({ views, told }) => {
     assert.ok(views.some(({ machines }) => machines.some(({ role }) => role === 'candidate')));
-    assert.doesNotMatch(told, /leads/);
+    assert.doesNotMatch(told, /leader/);
   },
   'Laptop goes to sleep': ({ told }) => {
-    assert.match(told, /falls asleep\.\n\w+ does not answer: \d steps? that it had begins? again/);
+    assert.match(told, /is suspended\.\n\w+ is not responding, so \d modules? (?:is|are) requeued/);
   },
   'Frozen leader': ({ views, told }) => {
-    assert.match(told, /stands still\.\n\w+ is elected and leads, after .* without a leader\./);
+    assert.match(told, /is paused\.\n\w+ is elected leader after .* without a leader\./);
     assert.ok(views.at(-1)!.machines.filter(({ role }) => role === 'leader').length === 1);
   },
   'Loss of quorum': ({ views }) => {
