@@ -14,6 +14,8 @@ function cpuSeconds(): number {
   return own + (Number(fields[13]) + Number(fields[14])) / 100;
 }
 
+/** This is read once, because some tests replace `process.env`. */
+const target = process.env['TEST_TIMES']!;
 let previous = { cpu: 0, elapsed: 0 };
 
 // Workers and forked processes inherit `--import`, but run no tests.
@@ -23,6 +25,6 @@ if (isMainThread && /test[\\/]unit\.ts$|\.(?:test|e2e|group)\.ts$/.test(process.
     const now = { cpu: cpuSeconds(), elapsed: process.uptime() };
     const times = [now.cpu - previous.cpu, now.elapsed - previous.elapsed];
     const fields = [...times.map((time) => time.toFixed(2)), path.relative('.', t.filePath ?? '')];
-    appendFileSync(process.env['TEST_TIMES']!, `${[...fields, t.name].join('\t')}\n`);
+    appendFileSync(target, `${[...fields, t.name].join('\t')}\n`);
     previous = now;
   });
