@@ -30,7 +30,7 @@ test('the pages are there, and each block says what it is', () => {
     'docs/coming-from.md',
   ])
     assert.ok(files.includes(file), file);
-  const languages = new Set(['sh', 'console', 'text', 'yaml', 'ts', 'json']);
+  const languages = new Set(['sh', 'console', 'text', 'yaml', 'ts', 'json', 'mermaid']);
   for (const { file, blocks } of pages)
     for (const { language, line } of blocks)
       assert.ok(
