@@ -3,8 +3,7 @@
  * loops, functions and types are what TypeScript adds.
  */
 import type { Json } from '../records/json.ts';
-import type { ModuleWords } from '../records/module.ts';
-import type { cacheEnds, cachePolicies, retryErrors } from './fields/keys.ts';
+import type { KeyedCache, ModuleWords } from '../records/module.ts';
 
 /** `500ms`, `10s`, `5m`, `2h`, `7d`. */
 export type Duration = `${number}${'ms' | 's' | 'm' | 'h' | 'd'}`;
@@ -79,7 +78,13 @@ export interface RequiresDefinition {
 }
 
 /** An exit code from 1 to 255, or the error that `runs view` shows. */
-export type RetryEnd = number | (typeof retryErrors)[number];
+export type RetryEnd =
+  | number
+  | 'MODULE_EXIT'
+  | 'MODULE_SIGNAL'
+  | 'MODULE_MEMORY'
+  | 'MODULE_THREW'
+  | 'MODULE_TIMEOUT';
 
 export interface RetryDefinition {
   /** Executions in all, the first one included. A lost node is not an attempt. @default 1 */
@@ -136,9 +141,9 @@ export interface CacheDefinition {
   /** Folders, files and patterns below the work folder. */
   readonly paths: string | readonly string[];
   /** `pull`: never kept. `push`: never taken, and always kept. @default 'pull-push' */
-  readonly policy?: (typeof cachePolicies)[number];
+  readonly policy?: KeyedCache['policy'];
   /** After which end it is kept. @default 'on_success' */
-  readonly when?: (typeof cacheEnds)[number];
+  readonly when?: KeyedCache['when'];
 }
 
 export interface ServiceDefinition {

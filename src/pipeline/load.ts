@@ -4,17 +4,18 @@ import path from 'node:path';
 import { SkeinError } from '../errors.ts';
 import { isDefinedPipeline, type DefinedPipeline } from './builder.ts';
 import { checkPipeline, type Source } from './check/check.ts';
-import { decodeText } from './text/decode-text.ts';
-import { readText, readValue, type InputEntry, type InputNode } from './text/input.ts';
+import type { CommonSource } from './fields/pipeline/field.ts';
+import { loadEnvFiles } from './files/env-files.ts';
 import { PART_FILES_MAX, PIPELINE_FILE_BYTES_MAX } from './limits.ts';
 import { importPipelineScript } from './load-script.ts';
-import type { Params, Pipeline } from './model.ts';
-import { NOWHERE, Problems } from './text/problems.ts';
+import type { Pipeline } from './model.ts';
 import { resolveParams } from './params/resolve.ts';
-import type { CommonSource } from './fields/module/source.ts';
-import { loadEnvFiles } from './files/env-files.ts';
+import type { Params } from './params/spec.ts';
 import { checkModuleCount } from './reusable/count-modules.ts';
 import { isFile, loadParts } from './reusable/load.ts';
+import { decodeText } from './text/decode-text.ts';
+import { readText, readValue, type InputEntry, type InputNode } from './text/input.ts';
+import { NOWHERE, Problems } from './text/problems.ts';
 import { WorkLimit } from './work-limit.ts';
 
 export interface PipelineText {

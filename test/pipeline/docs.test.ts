@@ -8,14 +8,11 @@ import test from 'node:test';
 import { isSkeinError } from '../../src/errors.ts';
 import { NoUploads } from '../../src/io/blobs/uploads.ts';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
-import {
-  moduleKeys,
-  paramKeys,
-  paramTypes,
-  pipelineKeys,
-  requiresKeys,
-  retryKeys,
-} from '../../src/pipeline/fields/keys.ts';
+import { moduleKeys } from '../../src/pipeline/fields/module/registry.ts';
+import { requiresKeys } from '../../src/pipeline/fields/module/requirements.ts';
+import { retryKeys } from '../../src/pipeline/fields/module/retry.ts';
+import { paramKeys, paramTypes } from '../../src/pipeline/fields/pipeline/params.ts';
+import { pipelineKeys } from '../../src/pipeline/fields/pipeline/registry.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
 import type { Pipeline } from '../../src/pipeline/model.ts';
 import { pipelinePages } from '../docs/support/pages.ts';
@@ -153,8 +150,8 @@ test('the TypeScript on the page type-checks', async (t) => {
 
 test('every word of the format is on a page', () => {
   const words = [
-    ...pipelineKeys,
-    ...moduleKeys,
+    ...Object.keys(pipelineKeys),
+    ...Object.keys(moduleKeys),
     ...requiresKeys,
     ...retryKeys,
     ...paramKeys,

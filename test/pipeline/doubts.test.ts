@@ -2,10 +2,11 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import test from 'node:test';
-import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { doubtsOf } from '../../src/pipeline/check/warnings.ts';
+import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
-import type { Params, Pipeline } from '../../src/pipeline/model.ts';
+import type { Pipeline } from '../../src/pipeline/model.ts';
+import type { Params } from '../../src/pipeline/params/spec.ts';
 import { folderWith, load } from './helpers.ts';
 
 async function doubtsIn(pipeline: Pipeline, params: Params = {}): Promise<string> {

@@ -1,10 +1,9 @@
 /** What is valid and hardly meant. It is told and not refused, since files that have it have run before. */
-import { conditionText } from '../../core/cell/state/conditions.ts';
 import { fieldsOfItems } from '../../core/cell/spec/foreach-spec.ts';
-import { results } from '../../core/cell/state/dependency-results.ts';
 import type { ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
-import { didYouMean, quote } from '../text/problems.ts';
-import { suggest } from '../text/suggest.ts';
+import { conditionText } from '../../core/cell/state/conditions.ts';
+import { results } from '../../core/cell/state/dependency-results.ts';
+import { quote } from '../text/problems.ts';
 
 const DOUBTS_MAX = 10;
 const comparedEnd =
@@ -22,16 +21,6 @@ export function doubtsOf(
       doubts.push(`module ${quote(module.name)}: ${doubt}`);
   }
   return doubts.slice(0, DOUBTS_MAX);
-}
-
-/** Of a key under `exclude` that no combination has. @param names of the lists of the matrix. */
-export function strayExclude(key: string, names: readonly string[]): string {
-  const allowed =
-    names.length === 0
-      ? 'it has no lists, and what `include` adds is never excluded'
-      : `allowed: ${names.join(', ')}`;
-  const near = didYouMean(suggest(key, names));
-  return `\`exclude\` names ${quote(key)}, which is no list of the matrix, so this entry excludes nothing; ${allowed}${near === undefined ? '' : `; ${near}`}`;
 }
 
 function* doubtsOfModule(module: ModuleSpec): Generator<string> {

@@ -1,15 +1,17 @@
 /** Some items of a list, or combinations of a matrix: `skein run FILE --only 'test (linux, 22)'`. */
 import { seesItsPlace } from '../../core/cell/rules/cache.ts';
 import type { ForeachSource } from '../../core/cell/spec/foreach-spec.ts';
-import { distinct, valueName } from '../../core/cell/state/item-names.ts';
 import { ITEM_NAME_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
 import type { Json, ModuleSpec } from '../../core/cell/spec/types.ts';
+import { distinct, valueName } from '../../core/cell/state/item-names.ts';
 import { SkeinError } from '../../errors.ts';
-import { isStoodFor } from '../fields/module/items/lists.ts';
-import type { Params, PipelineModule } from '../model.ts';
-import { thereAre, type WantedItems } from './only.ts';
-import { quote } from '../text/problems.ts';
 import { renamed, renamedTemplate, type Rename } from '../expressions/renaming.ts';
+import { withKeys } from '../fields/module/cache.ts';
+import { isStoodFor } from '../fields/module/items/lists.ts';
+import type { PipelineModule } from '../model.ts';
+import type { Params } from '../params/spec.ts';
+import { quote } from '../text/problems.ts';
+import { thereAre, type WantedItems } from './only.ts';
 
 type List = Extract<ForeachSource, { type: 'list' }>;
 
@@ -104,15 +106,7 @@ function withIndexes(
         ? { ...action, command: variable + action.command }
         : action,
     env: Object.fromEntries(Object.entries(env).map(([name, value]) => [name, inText(value)])),
-    ...(caches === undefined
-      ? {}
-      : {
-          caches: caches.map((cache) => ({
-            ...cache,
-            key: inText(cache.key),
-            restoreKeys: cache.restoreKeys.map(inText),
-          })),
-        }),
+    ...(caches === undefined ? {} : { caches: caches.map((cache) => withKeys(cache, inText)) }),
     ...(condition === undefined
       ? {}
       : {

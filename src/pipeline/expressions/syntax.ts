@@ -304,3 +304,19 @@ export function onlyExpression(value: unknown): string | undefined {
     throw error;
   }
 }
+
+/** Whether the text consists of a single expression that is a plain reference. */
+export function isOneName(template: string): boolean {
+  if (!hasExpression(template)) return false;
+  try {
+    const [part, ...rest] = parseTemplate(template.trim());
+    return (
+      part?.kind === 'expression' &&
+      rest.length === 0 &&
+      isPlainReference(parseExpression(part.text))
+    );
+  } catch (error) {
+    if (error instanceof ExpressionProblem) return false;
+    throw error;
+  }
+}

@@ -1,29 +1,22 @@
-/** Checks the expressions of a pipeline before anything runs, and turns those in commands into variables. */
-import type { EnvDraft } from './module/env.ts';
-import type { ForeachDraft } from './module/items/foreach.ts';
-import { compileCommand } from './module/action/command.ts';
-import { bytesOf } from '../text/map-reader.ts';
-import { COMMAND_BYTES_MAX, EXPRESSIONS_MAX } from '../limits.ts';
+/** Checks that the expressions of a pipeline refer only to names that exist in their scope. */
 import {
   contextNames,
   ExpressionProblem,
   functionsOf,
-  HASH_FILES,
-  WHOLE_ITEM,
   hasExpression,
+  HASH_FILES,
   parseCacheKey,
   parseCondition,
   parseExpression,
   parseTemplate,
   referencesOf,
+  WHOLE_ITEM,
   type Reference,
-  type TemplateExpression,
   type TemplatePart,
 } from '../expressions/syntax.ts';
-import type { ParamType, RunAction } from '../model.ts';
-import { isFileType } from '../files/param-files.ts';
-import { programOf } from './module/action/shell.ts';
-import { didYouMean, NOWHERE, quote, type Problems, type Span } from '../text/problems.ts';
+import { isFileType } from '../params/given-files.ts';
+import type { ParamType } from '../params/spec.ts';
+import { didYouMean, quote, type Problems, type Span } from '../text/problems.ts';
 import { suggest } from '../text/suggest.ts';
 
 /** The names that expressions in one place may use. */
@@ -40,15 +33,39 @@ export interface Scope {
   /** What `item` is here; `none` outside of modules with `foreach`. */
   readonly item: 'none' | 'file' | 'value';
   /** Of a module with `strategy`. */
-  readonly matrix?: ForeachDraft['matrix'];
+  readonly matrix?: MatrixScope;
   /** `module output` of the list that this module goes over; '' = none. */
   readonly list: string;
   /** `module output` for each output that is files. */
   readonly files: ReadonlySet<string>;
-  /** Of the key of a cache: whether files come along of which it can have a digest. */
-  readonly ofCache?: { readonly hasFiles: boolean };
+  /** Whether the text is a cache key, the only place where `hashFiles()` is available. */
+  readonly isCacheKey?: true;
+  /** Whether the module has source files for `hashFiles()` to read. */
+  readonly hasSource?: boolean;
   /** Names of the outputs of modules that stand for all of another pipeline. */
   readonly parts: ReadonlyMap<string, ReadonlySet<string>>;
+}
+
+export interface MatrixScope {
+  /** The names of the matrix's lists, or undefined if they are unknown until the run. */
+  readonly names: ReadonlySet<string> | undefined;
+  /** The only list of a matrix whose items are plain values and not maps. */
+  readonly alone?: string;
+}
+
+export interface CheckContext {
+  /** The label of the scope names the module. It is '' at the top level of the pipeline. */
+  readonly scope: Scope;
+  /** The text of the pipeline file, or '' for a pipeline that was defined in TypeScript. */
+  readonly text: string;
+  readonly problems: Problems;
+}
+
+/** Texts that may contain expressions, by name, with their positions in the file. */
+export type WrittenValues = ReadonlyMap<string, { readonly value: string; readonly span: Span }>;
+
+export function valuesOf(written: WrittenValues): Record<string, string> {
+  return Object.fromEntries(Array.from(written, ([name, { value }]) => [name, value]));
 }
 
 interface WrittenCondition {
@@ -125,9 +142,9 @@ export function checkTemplate(
 
 function faultOf(text: string, scope: Scope): ExpressionProblem | undefined {
   try {
-    const expression = scope.ofCache === undefined ? parseExpression(text) : parseCacheKey(text);
+    const expression = scope.isCacheKey ? parseCacheKey(text) : parseExpression(text);
     for (const reference of referencesOf(expression, text)) checkReference(reference, scope);
-    if (scope.ofCache?.hasFiles === false && functionsOf(expression).includes(HASH_FILES.name))
+    if (scope.isCacheKey && !scope.hasSource && functionsOf(expression).includes(HASH_FILES.name))
       throw new ExpressionProblem(
         '`hashFiles()` finds nothing, since no files are in the work folder',
         Math.max(0, text.search(/hashfiles/i)),
@@ -279,56 +296,10 @@ function known(
 }
 
 /**
- * Adds a problem for each circle of `env.X` among these variables, which read one another.
- * @param own only circles with one of these are told: those of the pipeline alone are told once, not for each module.
- */
-export function checkEnvCircles(
-  env: EnvDraft,
-  own: ReadonlySet<string>,
-  label: string,
-  problems: Problems,
-): void {
-  const reads = new Map(
-    Array.from(env, ([name, { value }]) => [
-      name,
-      value.includes('env.') || value.includes('env[') ? envNames(value) : [],
-    ]),
-  );
-  const done = new Set<string>();
-  const visit = (name: string, path: readonly string[]): void => {
-    const at = path.indexOf(name);
-    if (at !== -1) {
-      const circle = path.slice(at);
-      const span = env.get(circle.at(-1) ?? name)?.span ?? NOWHERE;
-      if (circle.some((member) => own.has(member)))
-        problems.add(span, `${label}: a variable needs itself: ${[...circle, name].join(' → ')}`);
-      return;
-    }
-    if (done.has(name)) return;
-    for (const next of reads.get(name) ?? []) visit(next, [...path, name]);
-    done.add(name);
-  };
-  for (const name of reads.keys()) visit(name, []);
-}
-
-function envNames(template: string): string[] {
-  try {
-    const expressions = parseTemplate(template).filter((part) => part.kind === 'expression');
-    const references = expressions.flatMap(({ text }) => referencesOf(parseExpression(text), text));
-    return references
-      .filter(({ context }) => context === 'env')
-      .flatMap(({ path }) => path[0] ?? []);
-  } catch (error) {
-    if (error instanceof ExpressionProblem) return [];
-    throw error;
-  }
-}
-
-/**
  * Where offset `at` of a decoded string stands in the file. Quotes, escapes and indentation shift offsets, so the n-th
  * `${{` of the value is matched with the n-th one of its source.
  */
-function placeOf(template: string, at: number, span: Span, text: string): Span {
+export function placeOf(template: string, at: number, span: Span, text: string): Span {
   if (span.start < 0) return span;
   const source = text.slice(span.start, span.end);
   const openBefore = template.lastIndexOf('${{', at);
@@ -343,83 +314,4 @@ function placeOf(template: string, at: number, span: Span, text: string): Span {
   const start = span.start + open + (same ? within : 0);
   const word = /^(?:\$\{\{|[\w-]+|\S)/.exec(text.slice(start, start + 128));
   return { start, end: start + (word?.[0].length ?? 1) };
-}
-
-/** Adds problems that only commands have: too many expressions, or one where the shell would not read a variable. */
-export function checkCommand(
-  action: RunAction,
-  span: Span,
-  text: string,
-  label: string,
-  problems: Problems,
-): void {
-  const { command } = action;
-  const interpreter = programOf(action);
-  if (!hasExpression(command) && interpreter === undefined) return;
-  let parts: TemplatePart[];
-  try {
-    parts = parseTemplate(command);
-  } catch {
-    return;
-  }
-  const expression = parts.find(({ kind }) => kind === 'expression');
-  if (interpreter !== undefined && expression !== undefined)
-    problems.add(
-      placeOf(command, (expression as TemplateExpression).start - 3, span, text),
-      `${label}: an expression becomes a variable of the shell, and ${quote(interpreter)} reads this command`,
-      { hint: 'put the expression into `env`, and read that variable from the environment' },
-    );
-  const compiled = compileCommand(action);
-  const count = Object.keys(compiled.env).length;
-  if (count > EXPRESSIONS_MAX)
-    problems.add(span, `${label} has ${count} different expressions`, {
-      allowed: `at most ${EXPRESSIONS_MAX}`,
-    });
-  if (bytesOf(compiled.command) > COMMAND_BYTES_MAX)
-    problems.add(
-      span,
-      `${label} is over ${COMMAND_BYTES_MAX} bytes with its expressions as variables`,
-      { hint: 'put it into a script file' },
-    );
-  const quoted = interpreter === undefined ? singleQuotedOffsets(command, parts) : [];
-  for (const at of quoted) {
-    problems.add(
-      placeOf(command, at, span, text),
-      `${label}: an expression inside single quotes would not be replaced`,
-      {
-        hint: 'expressions become variables, which the shell reads in double quotes: "${{ … }}"',
-      },
-    );
-  }
-}
-
-/**
- * Offsets of expressions inside '…'. Follows plain shell quoting only; commands with here-documents or command
- * substitution nest quotes in ways that this does not follow, so they are left alone.
- */
-function singleQuotedOffsets(command: string, parts: readonly TemplatePart[]): number[] {
-  if (/<<|\$\(|`/.test(command)) return [];
-  const found: number[] = [];
-  let state: 'plain' | 'single' | 'double' | 'comment' = 'plain';
-  for (const part of parts) {
-    if (part.kind === 'expression') {
-      if (state === 'single') found.push(part.start - 3);
-      continue;
-    }
-    for (let at = 0; at < part.text.length; at++) {
-      const char = part.text[at];
-      if (state === 'comment') state = char === '\n' ? 'plain' : 'comment';
-      else if (state === 'single') state = char === "'" ? 'plain' : 'single';
-      else if (char === '\\') at++;
-      else if (char === '"') state = state === 'double' ? 'plain' : 'double';
-      else if (state === 'plain' && char === "'") state = 'single';
-      else if (
-        state === 'plain' &&
-        char === '#' &&
-        (at === 0 ? part === parts[0] : /\s/.test(part.text[at - 1] ?? ''))
-      )
-        state = 'comment';
-    }
-  }
-  return found;
 }

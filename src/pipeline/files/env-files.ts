@@ -2,16 +2,13 @@
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { parseEnv } from 'node:util';
-import { decodeText } from '../text/decode-text.ts';
-import { valueFault, type Fields } from '../text/map-reader.ts';
-import type { InputNode } from '../text/input.ts';
+import type { EnvFiles } from '../fields/module/field.ts';
+import { modulesIn } from '../fields/pipeline/modules.ts';
 import { ENV_WRITTEN_MAX, PIPELINE_FILE_BYTES_MAX } from '../limits.ts';
-import { entryOf, modulesIn } from '../reusable/load.ts';
+import { decodeText } from '../text/decode-text.ts';
+import { entryOf, type InputNode } from '../text/input.ts';
+import { valueFault } from '../text/map-reader.ts';
 import { quote, type Problems, type Span } from '../text/problems.ts';
-import { asTemplate } from '../expressions/renaming.ts';
-
-/** By path as written. */
-export type EnvFiles = ReadonlyMap<string, Readonly<Record<string, string>>>;
 
 export const NO_ENV_FILES: EnvFiles = new Map();
 
@@ -68,18 +65,3 @@ async function readEnvFile(file: string, name: string): Promise<Record<string, s
   }
   return Object.fromEntries(values);
 }
-
-/** Later files have the last word. What looks like an expression in them is text. */
-export function envOfFiles(
-  fields: Fields,
-  files: EnvFiles,
-): [string, { readonly value: string; readonly span: Span }][] {
-  return (fields.texts('env-file', ENV_FILES_MAX) ?? []).flatMap(({ text, span }) =>
-    Object.entries(files.get(text) ?? {}).map(
-      ([name, value]) =>
-        [name, { value: asTemplate(value), span }] as [string, { value: string; span: Span }],
-    ),
-  );
-}
-
-const ENV_FILES_MAX = 16;

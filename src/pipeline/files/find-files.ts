@@ -6,10 +6,9 @@ import path from 'node:path';
 import { marksOf } from '../../core/cell/spec/files.ts';
 import { FILES_COUNT_MAX } from '../../core/cell/spec/limits.ts';
 import type { BlobFolder, FileMarks } from '../../core/cell/spec/types.ts';
-import { isWithin, linkTarget } from './links.ts';
-import type { FileParamType } from './param-files.ts';
-import { isFileName } from './param-files.ts';
+import { isFileName, type FileParamType } from '../params/given-files.ts';
 import { quote } from '../text/problems.ts';
+import { isWithin, linkTarget } from './links.ts';
 
 /** A file as it was when it was found: read later, it must still be that one. */
 export interface FoundFile {

@@ -4,11 +4,12 @@
  */
 import { lstatSync } from 'node:fs';
 import path from 'node:path';
-import type { FoundSource } from './find-source.ts';
+import { hasExpression } from '../expressions/syntax.ts';
+import { commandOf } from '../fields/module/action/action.ts';
+import { programOf } from '../fields/module/action/shell.ts';
 import type { Pipeline, PipelineModule } from '../model.ts';
 import { NOWHERE, Problems, quote } from '../text/problems.ts';
-import { hasExpression } from '../expressions/syntax.ts';
-import { programOf } from '../fields/module/action/shell.ts';
+import type { FoundSource } from './find-source.ts';
 
 /** Programs whose first argument that is no option is the file that they execute. */
 const interpreters =
@@ -26,8 +27,8 @@ export function checkBeside(pipeline: Pipeline, source: FoundSource | undefined)
   if (directory === null) return;
   const problems = new Problems(file, text);
   for (const module of pipeline.modules) {
-    const { action } = module;
-    if (action.type !== 'run' || programOf(action) !== undefined) continue;
+    const action = commandOf(module.action);
+    if (action === undefined || programOf(action) !== undefined) continue;
     const within = path.posix.join(module.source ?? '', action.folder ?? '');
     if (hasExpression(within) || path.isAbsolute(within)) continue;
     const folder = path.join(source?.root ?? directory, within);

@@ -2,10 +2,11 @@
 import type { FilesRef } from '../../core/cell/spec/types.ts';
 import { sizeText } from '../../core/lib/size-text.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
-import type { Bundle } from './bundle.ts';
 import { BUNDLE_IN_LOG_BYTES_MAX } from '../limits.ts';
-import { isFileName, type BlobPlace } from './param-files.ts';
+import { isFileName } from '../params/given-files.ts';
 import { quote } from '../text/problems.ts';
+import type { Bundle } from './bundle.ts';
+import type { BlobPlace } from './param-files.ts';
 
 /** As a run has it. */
 export interface PutBundle {

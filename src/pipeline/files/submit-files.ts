@@ -4,17 +4,16 @@ import path from 'node:path';
 import { fileNames } from '../../core/cell/spec/file-names.ts';
 import type { BlobFile, FilesRef, FileTree, Json } from '../../core/cell/spec/types.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
-import { FilesProblem, findFiles, stillTheSame, type FoundTree } from './find-files.ts';
 import type { Pipeline } from '../model.ts';
 import {
   isFileType,
   readGivenFiles,
-  type BlobPlace,
   type FileParamType,
   type GivenFiles,
-} from './param-files.ts';
+} from '../params/given-files.ts';
 import { quote } from '../text/problems.ts';
-import type { SourceProgress } from './submit-source.ts';
+import { FilesProblem, findFiles, stillTheSame, type FoundTree } from './find-files.ts';
+import type { BlobPlace } from './param-files.ts';
 
 /** How files get from where `compileRun` is called to a node. */
 export interface FileOptions {
@@ -24,6 +23,16 @@ export interface FileOptions {
   readonly directory?: string | null;
   /** Told while the files beside the pipeline (`source`) are sent. */
   readonly onSource?: (progress: SourceProgress) => void;
+}
+
+/** The progress of uploading a pipeline's source files. */
+export interface SourceProgress {
+  readonly files: number;
+  readonly bytes: number;
+  /** The number of files that have been checked and, if necessary, uploaded. */
+  readonly done: number;
+  /** Paths that cannot be uploaded, such as sockets. */
+  readonly leftOut: readonly string[];
 }
 
 export interface WantedFiles {

@@ -1,24 +1,16 @@
 /** The files beside a pipeline, from where it lies to a node: found before anything is sent, and put there once. */
-import type { Json } from '../../core/cell/spec/types.ts';
 import { sourceParam } from '../../core/cell/spec/source.ts';
+import type { Json } from '../../core/cell/spec/types.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
-import { findSource, SourceProblem, type FoundSource, type LocalFile } from './find-source.ts';
 import { SOURCE_FOLDERS_MAX } from '../limits.ts';
 import type { Pipeline } from '../model.ts';
-import type { BlobPlace, NamedBlob } from './param-files.ts';
 import { Problems, quote } from '../text/problems.ts';
+import { findSource, SourceProblem, type FoundSource, type LocalFile } from './find-source.ts';
+import type { BlobPlace, NamedBlob } from './param-files.ts';
 import { isIn, sourceTree } from './source-tree.ts';
-import { putTree } from './submit-files.ts';
+import { putTree, type SourceProgress } from './submit-files.ts';
 
-/** How far the files beside a pipeline are. */
-export interface SourceProgress {
-  readonly files: number;
-  readonly bytes: number;
-  /** Of these files: looked at, and sent if need be. */
-  readonly done: number;
-  /** Sockets and the like, which stay here. */
-  readonly leftOut: readonly string[];
-}
+export type { SourceProgress };
 
 /** @returns undefined when nothing comes along. @throws SkeinError PIPELINE_INVALID */
 export async function foundSource(pipeline: Pipeline): Promise<FoundSource | undefined> {

@@ -1,6 +1,6 @@
 /** Names of modules for names that somebody else chose. */
+import { isModuleName } from '../fields/module/name.ts';
 import { NAME_LENGTH_MAX } from '../limits.ts';
-import { isModuleName } from '../check/module.ts';
 
 /** A name that fits stays as it is; others lose what does not fit, and are numbered where they would meet another. */
 export function moduleNames(ids: readonly string[]): string[] {

@@ -1,7 +1,7 @@
 /** Writes a recorded workflow as a pipeline file: each task takes as long, and asks for as much, as it was recorded to. */
-import { formatDuration } from '../text/units.ts';
+import { DEFAULT_TIMEOUT_MS } from '../fields/module/timeout.ts';
 import { NAME_LENGTH_MAX, TIMEOUT_MS_MAX } from '../limits.ts';
-import { DEFAULT_TIMEOUT_MS } from '../model.ts';
+import { formatDuration } from '../text/units.ts';
 import { moduleNames } from './module-names.ts';
 import type { RecordedTask, RecordedWorkflow } from './wf-format.ts';
 

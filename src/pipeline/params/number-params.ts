@@ -11,7 +11,7 @@ import {
   referencesOf,
   type TemplatePart,
 } from '../expressions/syntax.ts';
-import type { ParamSpec } from '../model.ts';
+import type { ParamSpec } from './spec.ts';
 
 type Texts = ReadonlyMap<string, string>;
 

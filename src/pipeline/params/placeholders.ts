@@ -1,15 +1,15 @@
 /** Values in place of those that nobody gave, for whoever looks at a pipeline and runs nothing. */
 import type { Json } from '../../core/cell/spec/types.ts';
 import { parseCondition, referencesOf } from '../expressions/syntax.ts';
-import type { ParamSpec, Pipeline } from '../model.ts';
-import { isFileType } from '../files/param-files.ts';
+import { isFileType } from './given-files.ts';
+import type { ParamSpec, ParamSpecs } from './spec.ts';
 
 /**
  * By name, for the required parameters that are not given. None for a pipeline that makes its modules from them: those
  * would be the modules of another run.
  */
 export function standInsFor(
-  { params, generate }: Pick<Pipeline, 'params' | 'generate'>,
+  { params, generate }: { readonly params: ParamSpecs; readonly generate?: unknown },
   given: Readonly<Record<string, Json>>,
 ): Record<string, Json> {
   if (generate !== undefined) return {};

@@ -1,12 +1,11 @@
 /** Turns what a person or a program gave into the parameters of one run. */
 import type { Json } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
-import { paramFault } from '../fields/pipeline/params.ts';
-import { filesForm, isFileType, readGivenFiles } from '../files/param-files.ts';
 import { valueFault } from '../text/map-reader.ts';
-import type { ParamSpec, ParamValue, Pipeline } from '../model.ts';
 import { didYouMean, quote } from '../text/problems.ts';
 import { suggest } from '../text/suggest.ts';
+import { filesForm, isFileType, readGivenFiles } from './given-files.ts';
+import { paramFault, type ParamSpec, type ParamSpecs, type ParamValue } from './spec.ts';
 
 /**
  * Checks names, converts text (`-p crf=23`) to the declared types, fills in defaults.
@@ -15,7 +14,7 @@ import { suggest } from '../text/suggest.ts';
  * @throws SkeinError PARAM_INVALID; `data.problems` lists `{ param, message, hint }` for every one.
  */
 export function resolveParams(
-  pipeline: Pick<Pipeline, 'name' | 'params'>,
+  pipeline: { readonly name: string; readonly params: ParamSpecs },
   given: Readonly<Record<string, Json>>,
 ): Record<string, Json> {
   const problems: { param: string; message: string; hint: string }[] = [];

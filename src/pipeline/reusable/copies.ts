@@ -2,20 +2,12 @@
  * A pipeline that is used once for each item of a list: its modules are put in so many times, as `deploy (eu)/push`. How many
  * there are has to be known when the run is submitted.
  */
+import type { Json } from '../../core/cell/spec/types.ts';
 import { valueName } from '../../core/cell/state/item-names.ts';
 import { clip } from '../../core/cell/state/mutate.ts';
-import type { Json } from '../../core/cell/spec/types.ts';
 import { rawNumber, type Noted } from '../../core/lib/written.ts';
 import { isSkeinError } from '../../errors.ts';
-import { faultOf, type PartDraft } from '../fields/module/action/with.ts';
-import { hasExpression } from '../expressions/syntax.ts';
 import { evaluateEnv } from '../expressions/expressions.ts';
-import { NAME_LENGTH_MAX, PIPELINE_MODULES_MAX } from '../limits.ts';
-import { combinations, sourceOfParams, type GivenParams } from '../fields/module/items/lists.ts';
-import type { Pipeline, PipelineForeach, PipelineModule } from '../model.ts';
-import { isFileType } from '../files/param-files.ts';
-import { resolveParams } from '../params/resolve.ts';
-import { quote, type Problems, type Span } from '../text/problems.ts';
 import {
   asTemplate,
   literal,
@@ -24,19 +16,22 @@ import {
   renamedTemplate,
   type Rename,
 } from '../expressions/renaming.ts';
+import { hasExpression } from '../expressions/syntax.ts';
+import { faultOf, type PartDraft } from '../fields/module/action/with.ts';
+import type { PipelineForeach } from '../fields/module/items/foreach.ts';
+import { combinations, sourceOfParams } from '../fields/module/items/lists.ts';
+import { NAME_LENGTH_MAX, PIPELINE_MODULES_MAX } from '../limits.ts';
+import type { Pipeline, PipelineModule } from '../model.ts';
+import { isFileType } from '../params/given-files.ts';
 import { readsAny, standInsFor } from '../params/placeholders.ts';
+import { resolveParams } from '../params/resolve.ts';
+import type { KnownParams } from '../params/spec.ts';
+import { quote, type Problems, type Span } from '../text/problems.ts';
 import { chargePipeline, PipelineTooLarge } from '../work-limit.ts';
 
 export interface UsedPart extends PartDraft {
+  readonly pipeline: Pipeline;
   readonly span: Span;
-}
-
-/** What is known of the parameters of a pipeline when its parts are put in. */
-export interface KnownParams extends GivenParams {
-  /** Parameters whose value a module leaves, so that only the run tells it. */
-  readonly left: Readonly<Record<string, Json>>;
-  /** The run is not submitted yet: what cannot be made of defaults is told later. */
-  readonly isOnlySeen: boolean;
 }
 
 export interface PartCopy extends UsedPart {
@@ -58,7 +53,7 @@ export function seenParams(pipeline: Pick<Pipeline, 'name' | 'params' | 'generat
 }
 
 /** Whether parameters say which modules a pipeline with this one has. */
-export function dependsOnParams({ foreach }: PipelineModule, { pipeline }: PartDraft): boolean {
+export function dependsOnParams({ foreach }: PipelineModule, { pipeline }: UsedPart): boolean {
   const type = foreach?.source.type;
   return type === 'expression' || type === 'matrix' || pipeline.settle !== undefined;
 }

@@ -3,10 +3,11 @@
  * count is a lower bound: lists that depend on parameters are counted when their values are known (`copies.ts`).
  */
 import path from 'node:path';
-import type { InputNode } from '../text/input.ts';
+import { modulesIn } from '../fields/pipeline/modules.ts';
 import { PIPELINE_MODULES_MAX } from '../limits.ts';
-import { entryOf, modulesIn, partUsedBy } from './load.ts';
+import { entryOf, type InputNode } from '../text/input.ts';
 import { quote, type Problems } from '../text/problems.ts';
+import { partUsedBy } from './load.ts';
 
 /**
  * @param read parses the file at an absolute path.

@@ -6,38 +6,9 @@
 import path from 'node:path';
 import { NEEDS_PER_RUN_MAX } from '../../core/cell/spec/limits.ts';
 import { ordinaryRun } from '../../core/cell/spec/policy.ts';
+import type { Matrix, MatrixList } from '../../core/lib/matrix.ts';
 import { isAsWritten } from '../../core/lib/written.ts';
 import { isSkeinError } from '../../errors.ts';
-import { isOneName } from '../fields/pipeline/outputs.ts';
-import type { Matrix, MatrixList } from '../../core/lib/matrix.ts';
-import { expressionSource } from '../fields/module/items/foreach.ts';
-import { ExpressionProblem, hasExpression } from '../expressions/syntax.ts';
-import type {
-  ParamSpec,
-  Pipeline,
-  PipelineForeach,
-  PipelineInput,
-  PipelineModule,
-  RunAction,
-} from '../model.ts';
-import { renamedNode } from '../fields/module/items/item-requires.ts';
-import { NAME_LENGTH_MAX } from '../limits.ts';
-import { isFileType } from '../files/param-files.ts';
-import { NOWHERE, Problems, quote } from '../text/problems.ts';
-import { rewrittenModule } from './rewrite-module.ts';
-import { conditionInPart } from './conditions.ts';
-import {
-  chargeParts,
-  copiesOf,
-  ModuleCount,
-  STEPS_PER_COPY,
-  dependsOnParams,
-  seenParams,
-  type KnownParams,
-  type PartCopy,
-  type UsedPart,
-} from './copies.ts';
-import { amongCopies, beforeOf, lastOf, listOfValues, resultOf, withoutItems } from './results.ts';
 import {
   asExpression,
   literal,
@@ -48,7 +19,31 @@ import {
   type Name,
   type Rename,
 } from '../expressions/renaming.ts';
+import { ExpressionProblem, hasExpression, isOneName } from '../expressions/syntax.ts';
+import { fileActionOf } from '../fields/module/action/action.ts';
+import type { PipelineInput } from '../fields/module/files.ts';
+import { expressionSource, type PipelineForeach } from '../fields/module/items/foreach.ts';
+import { renamedNode } from '../fields/module/items/item-requires.ts';
+import { templateOrder } from '../fields/module/order.ts';
+import { NAME_LENGTH_MAX } from '../limits.ts';
+import type { Pipeline, PipelineModule } from '../model.ts';
+import { isFileType } from '../params/given-files.ts';
+import type { KnownParams, ParamSpec } from '../params/spec.ts';
+import { NOWHERE, Problems, quote } from '../text/problems.ts';
 import { PipelineTooLarge } from '../work-limit.ts';
+import { conditionInPart } from './conditions.ts';
+import {
+  chargeParts,
+  copiesOf,
+  dependsOnParams,
+  ModuleCount,
+  seenParams,
+  STEPS_PER_COPY,
+  type PartCopy,
+  type UsedPart,
+} from './copies.ts';
+import { amongCopies, beforeOf, lastOf, listOfValues, resultOf, withoutItems } from './results.ts';
+import { rewrittenModule } from './rewrite-module.ts';
 
 /** The package reads no more, and some text may stand around it. */
 const EXPRESSION_LENGTH_MAX = 18_000;
@@ -251,11 +246,10 @@ class Assembly {
 
   /** What a module reads by values that were given to its part is needed, too. */
   #withNeeds(module: PipelineModule, needs: readonly string[]): PipelineModule {
-    const read = [
-      ...Object.values(module.env),
-      ...(module.action.type === 'run' ? textsOf(module.action) : []),
-      ...module.caches.flatMap(({ key, restoreKeys }) => [key, ...restoreKeys]),
-    ].flatMap((template) => neededBy(namesOf(template)));
+    const read: string[] = [];
+    for (const field of templateOrder)
+      if (field.templates !== undefined)
+        for (const template of field.templates(module)) read.push(...neededBy(namesOf(template)));
     const asked = module.condition === null ? [] : neededBy(namesIn(module.condition));
     const files = module.files.inputs.flatMap((input) => ('module' in input ? [input.module] : []));
     const list = module.foreach?.source.type === 'need' ? [module.foreach.source.module] : [];
@@ -434,8 +428,9 @@ class Assembly {
   }
 
   /** Its function lies beside the part. */
-  #actionOf({ action }: PipelineModule, { pipeline }: PartCopy): PipelineModule['action'] {
-    if (action.type !== 'uses') return action;
+  #actionOf(module: PipelineModule, { pipeline }: PartCopy): PipelineModule['action'] {
+    const action = fileActionOf(module.action);
+    if (action === undefined) return module.action;
     const from = path.relative(this.#pipeline.origin.directory!, pipeline.origin.directory!);
     const file = path.posix.join(from, action.file);
     return { ...action, file: file.startsWith('../') ? file : `./${file}` };
@@ -530,10 +525,6 @@ function writtenOf(modules: readonly PipelineModule[]): string {
 /** Those of several modules are put into one folder. */
 function inputsFrom(variable: string, from: readonly FilesFrom[]): PipelineInput[] {
   return from.map((files) => ({ variable, ...files }));
-}
-
-function textsOf({ command, folder = '', services = [] }: RunAction): string[] {
-  return [command, folder, ...services.flatMap(({ run, ready }) => [run, ready])];
 }
 
 /** As numbers are written in expressions. */

@@ -1,21 +1,18 @@
 /** Pipelines that modules of another one name with `uses: ./other.yaml`: finds and reads them, before anything is checked. */
 import { stat } from 'node:fs/promises';
 import path from 'node:path';
-import type { CommonSource } from '../fields/module/source.ts';
-import type { InputMap, InputNode } from '../text/input.ts';
+import { isPart } from '../fields/module/action/action.ts';
+import type { CommonSource } from '../fields/pipeline/field.ts';
+import { modulesIn } from '../fields/pipeline/modules.ts';
 import type { Pipeline } from '../model.ts';
-import { nearFile } from './suggest-file.ts';
+import { entryOf, type InputMap, type InputNode } from '../text/input.ts';
 import { quote, type Problems, type Span } from '../text/problems.ts';
+import { nearFile } from './suggest-file.ts';
 
 /** By path as written. */
 export type Parts = ReadonlyMap<string, Pipeline>;
 
 export const NO_PARTS: Parts = new Map();
-
-/** A path as `uses` has it. */
-export function isPart(text: string): boolean {
-  return /^\.\.?\/.*\.(?:ya?ml|json)$/.test(text);
-}
 
 export interface PartPlace {
   /** What comes along with the whole, when this is a part already. */
@@ -56,13 +53,6 @@ export async function loadParts(
   return parts;
 }
 
-/** What stands for modules, before anything is checked. */
-export function modulesIn(root: InputMap): readonly InputNode[] {
-  const modules = entryOf(root, 'modules') ?? entryOf(root, 'jobs');
-  if (modules?.kind === 'map') return modules.entries.map(({ value }) => value);
-  return modules?.kind === 'list' ? modules.items : [];
-}
-
 export function isFile(file: string): Promise<boolean> {
   return stat(file).then(
     (found) => found.isFile(),
@@ -85,10 +75,6 @@ export function partUsedBy(module: InputNode): PartUse | undefined {
   return uses?.kind === 'scalar' && typeof uses.value === 'string' && isPart(uses.value)
     ? { text: uses.value, span: uses.span }
     : undefined;
-}
-
-export function entryOf(map: InputMap, key: string): InputNode | undefined {
-  return map.entries.find((entry) => entry.key === key)?.value;
 }
 
 function sourceOf(root: InputNode | undefined, directory: string | null): CommonSource {

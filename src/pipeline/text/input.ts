@@ -15,8 +15,8 @@ import {
   type YAMLError,
   type YAMLMap,
 } from 'yaml';
-import { withoutJsonComments } from './json-comments.ts';
 import { ALIAS_NODES_MAX, ALIAS_TEXT_LENGTH_MAX, NESTING_MAX } from '../limits.ts';
+import { withoutJsonComments } from './json-comments.ts';
 import { NOWHERE, quote, type Problems, type Span } from './problems.ts';
 import { explainSyntax, lossOf, oddSpaceAt, type Slip } from './yaml-pitfalls.ts';
 
@@ -56,6 +56,10 @@ export interface InputOther {
   readonly kind: 'other';
   readonly span: Span;
   readonly what: string;
+}
+
+export function entryOf(map: InputMap, key: string): InputNode | undefined {
+  return map.entries.find((entry) => entry.key === key)?.value;
 }
 
 /** Reads YAML 1.2 or JSON (its subset). Adds problems and returns what could be read, or undefined when nothing could. */

@@ -1,6 +1,5 @@
 /** Reads the keys of one map: unknown ones, wrong types and bounds become problems that name the place and the key. */
 import { unreachable } from '../../core/lib/assert.ts';
-import { hasExpression } from '../expressions/syntax.ts';
 import { VALUE_BYTES_MAX } from '../limits.ts';
 import type { InputEntry, InputList, InputMap, InputNode } from './input.ts';
 import { didYouMean, NOWHERE, quote, type Problems, type Span } from './problems.ts';
@@ -12,6 +11,8 @@ export interface Vocabulary {
   readonly known: readonly string[];
   readonly later?: readonly string[];
   readonly foreign?: Readonly<Record<string, string>>;
+  /** A clause that lists the keys of this map which accept expressions. */
+  readonly expressions?: string;
 }
 
 export interface IntegerBounds {
@@ -19,15 +20,19 @@ export interface IntegerBounds {
   readonly max: number;
 }
 
+export const NO_EXPRESSION = 'cannot contain an expression';
+
 export class Fields {
   readonly #problems: Problems;
   readonly #where: string;
+  readonly #vocabulary: Vocabulary;
   readonly #entries = new Map<string, InputEntry>();
 
   /** @param where `module x` or '' for the pipeline itself; begins each message. */
   constructor(map: InputMap, where: string, vocabulary: Vocabulary, problems: Problems) {
     this.#problems = problems;
     this.#where = where;
+    this.#vocabulary = vocabulary;
     for (const entry of map.entries) {
       if (vocabulary.known.includes(entry.key)) this.#entries.set(entry.key, entry);
       else this.#refuse(entry, vocabulary);
@@ -37,6 +42,12 @@ export class Fields {
   /** "module `x`", '' for the pipeline itself. */
   get where(): string {
     return this.#where;
+  }
+
+  /** The end of a message about a value that contains an expression but must be plain text. */
+  get expressionFault(): string {
+    const { expressions } = this.#vocabulary;
+    return expressions === undefined ? NO_EXPRESSION : `${NO_EXPRESSION}; ${expressions}`;
   }
 
   get keys(): string[] {
@@ -164,7 +175,7 @@ export class Fields {
     detail: { readonly allowed?: string; readonly hint?: string | undefined } = {},
   ): undefined {
     const expression =
-      node.kind === 'scalar' && typeof node.value === 'string' && hasExpression(node.value);
+      node.kind === 'scalar' && typeof node.value === 'string' && node.value.includes('${{');
     const hint = expression ? 'no expression is evaluated here' : detail.hint;
     this.#problems.add(node.span, `${this.label(key)} ${says}`, {
       ...detail,

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import test from 'node:test';
 import fc from 'fast-check';
-import { isModuleName } from '../../../src/pipeline/check/module.ts';
+import { isModuleName } from '../../../src/pipeline/fields/module/name.ts';
 import { moduleNames } from '../../../src/pipeline/import/module-names.ts';
 import { failure } from '../helpers.ts';
 import { document, imported, needsOf } from './support.ts';

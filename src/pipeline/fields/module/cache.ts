@@ -9,14 +9,19 @@ import {
   PATTERN_LENGTH_MAX,
   RESTORE_KEYS_MAX,
 } from '../../../core/cell/spec/limits.ts';
+import type { Json } from '../../../records/json.ts';
 import type { KeyedCache } from '../../../records/module.ts';
-import { Fields } from '../../text/map-reader.ts';
-import { homeCache } from './home-caches.ts';
+import { literal, renamedTemplate } from '../../expressions/renaming.ts';
+import { withWrittenNumbers } from '../../params/number-params.ts';
 import type { InputMap, InputNode } from '../../text/input.ts';
-import { cacheEnds, cacheKeyKeys, cacheKeys, cachePolicies, foreignCacheKeys } from '../keys.ts';
-import type { PipelineAction } from '../../model.ts';
+import { Fields } from '../../text/map-reader.ts';
 import { quote, type Problems, type Span } from '../../text/problems.ts';
-import { literal } from '../../expressions/renaming.ts';
+import { checkTemplate } from '../references.ts';
+import * as types from '../value-types.ts';
+import { actionField, kindOfAction, type PipelineAction } from './action/action.ts';
+import { defineField } from './field.ts';
+import { homeCache } from './home-caches.ts';
+import { plainPath } from './source.ts';
 
 /** Text with expressions, and where it stands. */
 interface Written {
@@ -24,17 +29,126 @@ interface Written {
   readonly span: Span;
 }
 
-export interface CacheDraft {
-  /** A result of the same work stands for its execution. */
+interface Caching {
+  /** Whether a stored result of the same work may replace an execution. */
   readonly cache: boolean;
+  /** The dependency caches that are restored before the module runs and saved afterwards. */
   readonly caches: readonly KeyedCache[];
-  /** Keys as people wrote them. */
+}
+
+interface CacheDraft extends Caching {
+  /** All cache keys and restore keys as written. */
   readonly keys: readonly Written[];
+}
+
+const cachePolicies = ['pull-push', 'pull', 'push'] as const;
+
+const cacheEnds = ['on_success', 'on_failure', 'always'] as const;
+
+/** Hints for the keys of GitHub's cache action and of GitLab. */
+const foreignCacheKeys: Readonly<Record<string, string>> = {
+  path: 'use `paths`',
+  fallback_keys: 'use `restore-keys`: what other keys begin with',
+  untracked: 'name the folders in `paths`',
+  unprotect: 'all runs of a cluster share their caches; remove it',
+  enableCrossOsArchive: 'a cache is found on the same system only; remove it',
+  'fail-on-cache-miss': 'test the variable `SKEIN_CACHE_HIT` in the command',
+  'lookup-only': 'test the variable `SKEIN_CACHE_HIT` in the command',
+  'save-always': 'use `when: always`',
+};
+
+const keyOfFilesType = types.map({
+  files: {
+    type: types.strings,
+    description: 'The source files whose contents are hashed into the key.',
+    required: true,
+  },
+  prefix: {
+    type: types.text(),
+    description: 'Text that precedes the hash in the key.',
+    expressions: true,
+  },
+});
+const cacheKeyKeys = types.keyNames(keyOfFilesType);
+
+const cacheType = types.map({
+  key: {
+    type: types.anyOf(types.nonEmptyText(CACHE_KEY_WRITTEN_MAX), types.number(), keyOfFilesType),
+    description:
+      "The key under which the cache is saved and found, such as `npm-${{ hashFiles('package-lock.json') }}`.",
+    required: true,
+    expressions: true,
+  },
+  'restore-keys': {
+    type: types.strings,
+    description: 'Key prefixes that are tried in order if no cache matches `key`.',
+    expressions: true,
+  },
+  paths: {
+    type: types.strings,
+    description: 'The directories, files and patterns to cache, inside the working directory.',
+    required: true,
+  },
+  policy: {
+    type: types.choice(cachePolicies),
+    description: '`pull` only restores the cache, `push` only saves it, and `pull-push` does both.',
+    default: '`pull-push`',
+  },
+  when: {
+    type: types.choice(cacheEnds),
+    description: 'The results of the module after which the cache is saved.',
+    default: '`on_success`',
+  },
+});
+const cacheKeys = types.keyNames(cacheType);
+
+export const cacheField = defineField({
+  keys: {
+    cache: {
+      type: types.anyOf(
+        types.boolean,
+        cacheType,
+        types.list(cacheType, { minItems: 1, maxItems: CACHES_PER_MODULE_MAX }),
+      ),
+      description:
+        '`true` reuses the result of an earlier execution with the same code and inputs, and is not allowed with `effectful`. A map, or a list of maps, declares dependency caches: directories that are saved for later runs. Not allowed with `call`.',
+      default: '`false`',
+    },
+  },
+  dependsOn: [actionField],
+  draft: (fields, problems, { action }): { readonly caching: CacheDraft } => ({
+    caching: checkCache(fields, action, problems),
+  }),
+  read: (_fields, _problems, { caching: { cache, caches } }): Caching => ({ cache, caches }),
+  check({ caching }, { scope, text, problems }) {
+    for (const { text: key, span } of caching.keys) {
+      const label = `${scope.label}: \`cache\``;
+      checkTemplate(key, span, text, { ...scope, label, isCacheKey: true }, problems);
+    }
+  },
+  rewrite: ({ caches }, rename) => ({
+    caches: caches.map((cache) => withKeys(cache, (key) => renamedTemplate(key, rename))),
+  }),
+  templates: ({ caches }) => caches.flatMap(({ key, restoreKeys }) => [key, ...restoreKeys]),
+  compile({ cache, caches }, { numbers }) {
+    if (caches.length === 0) return cache ? { cache } : {};
+    const withNumbers = (key: string): string => withWrittenNumbers({ key }, numbers)['key']!;
+    return { caches: caches.map((each) => withKeys(each, withNumbers)) };
+  },
+  toJson: ({ cache, caches }) => ({ cache: caches.length === 0 ? cache : caches.map(cacheToJson) }),
+});
+
+export function withKeys(cache: KeyedCache, change: (key: string) => string): KeyedCache {
+  return { ...cache, key: change(cache.key), restoreKeys: cache.restoreKeys.map(change) };
+}
+
+function cacheToJson({ key, restoreKeys, paths, policy, when }: KeyedCache): Json {
+  return { key, 'restore-keys': restoreKeys, paths, policy, when };
 }
 
 const ALLOWED = 'true, { key: TEXT, paths: [FOLDER] }, or a list of those';
 
-export function checkCache(fields: Fields, action: PipelineAction, problems: Problems): CacheDraft {
+function checkCache(fields: Fields, action: PipelineAction, problems: Problems): CacheDraft {
   const node = fields.get('cache');
   const none = { caches: [], keys: [] };
   if (node === undefined) return { cache: false, ...none };
@@ -51,7 +165,7 @@ export function checkCache(fields: Fields, action: PipelineAction, problems: Pro
     fields.wrong(node, 'cache', `has ${maps.length} entries`, {
       allowed: `at most ${CACHES_PER_MODULE_MAX}`,
     });
-  if (action.type === 'call')
+  if (!kindOfAction(action).hasFiles)
     problems.add(
       fields.keySpan('cache'),
       `${fields.label('cache')} of files is not for registered functions`,
@@ -79,7 +193,7 @@ function checkSameWork(
       hint: 'what is done outside would not be done; keep one of them',
     });
   }
-  if (action.type === 'call')
+  if (!kindOfAction(action).cacheable)
     problems.add(span, `${fields.label('cache')} is not for registered functions`, {
       hint: 'a result stands for the same code only, and the code of a function that a program registered is not known; use `uses: ./file.ts#function`',
     });
@@ -194,14 +308,6 @@ function insteadOf(path: string): string {
   return home === undefined
     ? 'modules share what lies there: let the program keep it in the work folder, `$SKEIN_WORK_DIR`'
     : `begin the command with ${quote(home.setting)}, and name ${quote(home.path)} here`;
-}
-
-/** `./target/` → `target`. */
-function plainPath(text: string): string {
-  return text
-    .split('/')
-    .filter((part) => part !== '' && part !== '.')
-    .join('/');
 }
 
 function oneOf<const T extends string>(fields: Fields, key: string, words: readonly T[]): T {

@@ -1,12 +1,18 @@
 /** Reads `if` and `continue-on-error` of a module. */
-import { SUCCESS } from '../../../core/cell/state/conditions.ts';
 import { CONDITION_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
 import type { Condition } from '../../../core/cell/spec/types.ts';
+import { SUCCESS } from '../../../core/cell/state/conditions.ts';
+import { SkeinError } from '../../../errors.ts';
 import { compileCondition } from '../../expressions/condition.ts';
+import { renamed } from '../../expressions/renaming.ts';
 import { ExpressionProblem, hasExpression, parseTemplate } from '../../expressions/syntax.ts';
+import { readsAny } from '../../params/placeholders.ts';
+import type { GivenParams } from '../../params/spec.ts';
 import type { Fields } from '../../text/map-reader.ts';
 import { quote, type Problems, type Span } from '../../text/problems.ts';
 import { checkCondition, type Scope } from '../references.ts';
+import * as types from '../value-types.ts';
+import { defineField } from './field.ts';
 
 export interface ConditionDraft {
   /** The expression, without `${{ }}`. */
@@ -17,7 +23,80 @@ export interface ConditionDraft {
   readonly span: Span;
 }
 
-export function checkIf(fields: Fields, problems: Problems): ConditionDraft | undefined {
+interface If {
+  /** The expression of `if`, or null if the module runs when all its dependencies have succeeded. */
+  readonly condition: string | null;
+  /** The user's text, if `condition` was rewritten. It is '' if the user wrote no condition. */
+  readonly writtenCondition?: string;
+}
+
+export const conditionField = defineField({
+  keys: {
+    if: {
+      type: types.anyOf(types.nonEmptyText(CONDITION_LENGTH_MAX), types.boolean),
+      description:
+        'A condition, with or without `${{ }}`. The module is skipped if it is false. `success()` is implied unless the condition calls `success()`, `failure()`, `always()` or `cancelled()`.',
+      default: '`success()`',
+      expressions: true,
+    },
+  },
+  draft: (fields, problems): { readonly condition: ConditionDraft | undefined } => ({
+    condition: checkIf(fields, problems),
+  }),
+  read: (_fields, _problems, { condition }): If => ({ condition: condition?.text ?? null }),
+  check({ module, condition }, { scope, text, problems }) {
+    if (condition !== undefined) checkConditionOf(module.name, condition, text, scope, problems);
+  },
+  rewrite: ({ condition }, rename) =>
+    condition === null ? {} : { condition: renamed(condition, rename) },
+  compile({ name, condition, writtenCondition: written }, context) {
+    if (condition === null) return {};
+    const compiled = conditionOf(name, condition, context);
+    return {
+      condition:
+        written === undefined || written === condition ? compiled : { ...compiled, written },
+    };
+  },
+  toJson: ({ condition }) => (condition === null ? {} : { if: condition }),
+});
+
+interface ContinueOnError {
+  /** Whether the run and the dependent modules continue if this module fails. */
+  readonly continueOnError: boolean;
+}
+
+export const continueOnErrorField = defineField({
+  keys: {
+    'continue-on-error': {
+      type: types.anyOf(types.boolean, types.expression),
+      description:
+        'Lets the module fail without failing the run. Dependent modules still run, with the outputs that exist. An expression may use `params`, and `item` or `matrix` if the list is known at submission.',
+      default: '`false`',
+      expressions: true,
+    },
+  },
+  read: (fields): ContinueOnError => ({
+    continueOnError: fields.flag('continue-on-error') ?? false,
+  }),
+  compile: ({ continueOnError }) => (continueOnError ? { continueOnError } : {}),
+  toJson: ({ continueOnError }) => (continueOnError ? { 'continue-on-error': true } : {}),
+});
+
+/** @throws SkeinError PARAM_INVALID */
+function conditionOf(module: string, text: string, { params, standIns }: GivenParams): Condition {
+  try {
+    return compileCondition(text, readsAny(text, standIns) ? undefined : params);
+  } catch (error) {
+    throw new SkeinError(
+      'PARAM_INVALID',
+      `module ${quote(module)}: \`if\` cannot be evaluated: ${(error as Error).message}`,
+      {},
+      { cause: error },
+    );
+  }
+}
+
+function checkIf(fields: Fields, problems: Problems): ConditionDraft | undefined {
   const node = fields.get('if');
   if (node === undefined) return undefined;
   const { span } = node;
@@ -60,7 +139,7 @@ function onlyExpression(written: string): { text: string; at: number } | undefin
 }
 
 /** Adds a problem when it cannot be evaluated, or would never be true. */
-export function checkConditionOf(
+function checkConditionOf(
   module: string,
   draft: ConditionDraft,
   text: string,

@@ -1,11 +1,45 @@
-/** Reads the words of a module that the record has by the same name, as their declaration says. */
-import { moduleWords, type ModuleWords } from '../../../records/module.ts';
+/** Reads the keys that `records/module.ts` declares with `word()`. They reach the run unchanged. */
+import { moduleWords, wordsOf, type ModuleWords } from '../../../records/module.ts';
 import type { AnyShape, TextShape } from '../../../records/shape.ts';
 import type { Fields } from '../../text/map-reader.ts';
+import type { Keys, ValueType } from '../value-types.ts';
+import * as types from '../value-types.ts';
+import { defineField } from './field.ts';
 
-export function checkWords(fields: Fields): ModuleWords {
-  const given = moduleWords.map(([name, { shape }]) => [name, read(fields, name, shape)]);
-  return Object.fromEntries(given.filter(([, value]) => value !== undefined));
+const keys = Object.fromEntries(
+  moduleWords.map(([name, { shape, help }]) => [
+    name,
+    { type: typeOf(shape), description: help.replace(/\.?$/, '.') },
+  ]),
+) as Keys<keyof ModuleWords>;
+
+export const declaredField = defineField({
+  keys,
+  read(fields): ModuleWords {
+    const words: Record<string, unknown> = {};
+    for (const [name, { shape }] of moduleWords) {
+      const value = read(fields, name, shape);
+      if (value !== undefined) words[name] = value;
+    }
+    return words;
+  },
+  compile: (module) => wordsOf(module),
+  toJson: (module) => wordsOf(module),
+});
+
+function typeOf(shape: AnyShape): ValueType {
+  switch (shape.kind) {
+    case 'text':
+      return types.text({ minLength: shape.min, maxLength: shape.max });
+    case 'flag':
+      return types.boolean;
+    case 'number':
+      return shape.whole
+        ? types.integer(shape.min, shape.max)
+        : types.number({ minimum: shape.min, maximum: shape.max });
+    default:
+      throw new TypeError(`a key of kind ${shape.kind} needs a field of its own`);
+  }
 }
 
 function read(fields: Fields, name: string, shape: AnyShape): unknown {

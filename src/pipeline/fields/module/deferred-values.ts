@@ -2,21 +2,24 @@
  * Words of a module that may be an expression, as at GitHub: `continue-on-error: ${{ matrix.experimental }}`. They are settled
  * when a run is submitted, so that nodes get plain values.
  */
-import { PARALLEL_MAX } from '../../../core/cell/spec/limits.ts';
 import type { ForeachSource } from '../../../core/cell/spec/foreach-spec.ts';
+import { PARALLEL_MAX } from '../../../core/cell/spec/limits.ts';
 import type { Json, ModuleSpec } from '../../../core/cell/spec/types.ts';
 import { jsonText } from '../../../core/lib/json-text.ts';
 import { SkeinError } from '../../../errors.ts';
-import { onlyExpression } from '../../expressions/syntax.ts';
 import { evaluateOverParams } from '../../expressions/expressions.ts';
-import type { InputEntry, InputMap } from '../../text/input.ts';
+import { namesIn, renamed } from '../../expressions/renaming.ts';
+import { onlyExpression } from '../../expressions/syntax.ts';
 import { TIMEOUT_MS_MAX } from '../../limits.ts';
-import type { GivenParams } from './items/lists.ts';
-import type { OpenWord, PipelineModule } from '../../model.ts';
-import { quote, type Problems, type Span } from '../../text/problems.ts';
-import { checkTemplate, type Scope } from '../references.ts';
-import { namesIn } from '../../expressions/renaming.ts';
 import { readsAny } from '../../params/placeholders.ts';
+import type { GivenParams } from '../../params/spec.ts';
+import type { InputEntry, InputMap } from '../../text/input.ts';
+import { quote, type Problems } from '../../text/problems.ts';
+import { checkTemplate, type Scope } from '../references.ts';
+import { withField } from './action/with.ts';
+import { defineField, type OpenDraft, type OpenWord } from './field.ts';
+import type { PipelineForeach } from './items/foreach.ts';
+import { itemsField } from './items/items.ts';
 
 /** What stands in place of the expression while the rest of the module is checked. */
 const placeholders: Readonly<Record<OpenWord, boolean | number>> = {
@@ -27,13 +30,32 @@ const placeholders: Readonly<Record<OpenWord, boolean | number>> = {
 };
 const MINUTE_MS = 60_000;
 
-export interface OpenDraft {
-  readonly word: OpenWord;
-  /** Without `${{ }}`. */
-  readonly text: string;
-  readonly written: string;
-  readonly span: Span;
+type OpenWords = Readonly<Partial<Record<OpenWord, string>>>;
+
+interface Deferred {
+  /** Expressions, without `${{ }}`, whose values replace the placeholders of these keys. */
+  readonly open?: OpenWords;
 }
+
+/** This field has no keys of its own. It replaces values that other fields have compiled. */
+export const deferredField = defineField({
+  keys: {},
+  dependsOn: [itemsField, withField],
+  read: (_fields, _problems, { open }): Deferred =>
+    open.length === 0
+      ? {}
+      : { open: Object.fromEntries(open.map(({ word, text }) => [word, text])) },
+  check({ module, open, part }, { scope, text, problems }) {
+    checkOpenWords({ module, open, isPart: part !== undefined }, text, scope, problems);
+  },
+  rewrite({ open }, rename) {
+    if (open === undefined) return {};
+    const entries = Object.entries(open).map(([word, text]) => [word, renamed(text, rename)]);
+    return { open: Object.fromEntries(entries) };
+  },
+  compile: ({ name, open }, context, { foreach }) =>
+    open === undefined ? {} : evaluateOpenWords(new Values(name, open, context), open, foreach),
+});
 
 /** @returns the module with plain values in place of these expressions, also under `strategy`. */
 export function takeOpenWords(map: InputMap): { plain: InputMap; open: readonly OpenDraft[] } {
@@ -56,8 +78,16 @@ export function takeOpenWords(map: InputMap): { plain: InputMap; open: readonly 
 }
 
 /** Adds a problem for each that reads what is not known when a run is submitted. */
-export function checkOpenWords(
-  { module, open, isPart }: { module: PipelineModule; open: readonly OpenDraft[]; isPart: boolean },
+function checkOpenWords(
+  {
+    module,
+    open,
+    isPart,
+  }: {
+    module: { name: string; foreach: PipelineForeach | null };
+    open: readonly OpenDraft[];
+    isPart: boolean;
+  },
   file: string,
   scope: Scope,
   problems: Problems,
@@ -87,21 +117,17 @@ export function checkOpenWords(
   }
 }
 
-/** The module with the values that its expressions have in this run. @throws SkeinError PARAM_INVALID */
-export function withOpenWords(
-  module: ModuleSpec,
-  { open }: Pick<PipelineModule, 'open'>,
-  given: GivenParams,
-): ModuleSpec {
-  if (open === undefined) return module;
-  const values = new Values(module.name, open, given);
+/** @throws SkeinError PARAM_INVALID */
+function evaluateOpenWords(
+  values: Values,
+  open: OpenWords,
+  foreach: ModuleSpec['foreach'],
+): Partial<ModuleSpec> {
   const minutes = values.number('timeout-minutes', 0, TIMEOUT_MS_MAX / MINUTE_MS);
-  const { foreach } = module;
   const parallel = values.number('max-parallel', 1, PARALLEL_MAX);
   if (parallel !== undefined && !Number.isInteger(parallel))
     throw values.wrong('max-parallel', parallel, 'a whole number');
   return {
-    ...module,
     ...(minutes === undefined ? {} : { timeoutMs: Math.round(minutes * MINUTE_MS) }),
     ...(foreach === undefined
       ? {}
@@ -113,6 +139,23 @@ export function withOpenWords(
           },
         }),
     ...excuses(values, foreach?.source),
+  };
+}
+
+/** Replaces the placeholders in a module's JSON form with their expressions. */
+export function withOpen(json: Readonly<Record<string, Json>>, { open }: Deferred): Json {
+  if (open === undefined) return json;
+  const { strategy, timeout, ...rest } = json;
+  const words = Object.entries(open).map(([word, text]) => [word, `\${{ ${text} }}`] as const);
+  const isInner = ([word]: (typeof words)[number]): boolean =>
+    strategy !== undefined && (word === 'fail-fast' || word === 'max-parallel');
+  return {
+    ...rest,
+    ...('timeout-minutes' in open ? {} : { timeout: timeout! }),
+    ...Object.fromEntries(words.filter((word) => !isInner(word))),
+    ...(strategy === undefined
+      ? {}
+      : { strategy: { ...(strategy as object), ...Object.fromEntries(words.filter(isInner)) } }),
   };
 }
 
@@ -134,10 +177,10 @@ type Item = Parameters<typeof evaluateOverParams>[2];
 /** Undefined is as if the word were left out: so it is where a parameter was not given. */
 class Values {
   readonly #module: string;
-  readonly #open: NonNullable<PipelineModule['open']>;
+  readonly #open: OpenWords;
   readonly #given: GivenParams;
 
-  constructor(module: string, open: NonNullable<PipelineModule['open']>, given: GivenParams) {
+  constructor(module: string, open: OpenWords, given: GivenParams) {
     this.#module = module;
     this.#open = open;
     this.#given = given;

@@ -1,6 +1,8 @@
 /** Reads the files of a module: `outputs` (patterns) and `inputs` (outputs of modules that it needs, and file parameters). */
 import { FILES_PER_MODULE_MAX, PATTERN_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
 import type { OutputSpec } from '../../../core/cell/spec/types.ts';
+import type { Json } from '../../../records/json.ts';
+import { literal } from '../../expressions/renaming.ts';
 import {
   ExpressionProblem,
   hasExpression,
@@ -8,14 +10,29 @@ import {
   parseTemplate,
   referencesOf,
 } from '../../expressions/syntax.ts';
-import { describe, Fields, isReserved } from '../../text/map-reader.ts';
-import type { InputEntry } from '../../text/input.ts';
-import { outputKeys } from '../keys.ts';
 import { KEY_LENGTH_MAX } from '../../limits.ts';
-import type { ParamSpec, PipelineInput } from '../../model.ts';
-import { isFileType } from '../../files/param-files.ts';
+import { isFileType } from '../../params/given-files.ts';
+import type { Params, ParamSpec } from '../../params/spec.ts';
+import type { InputEntry } from '../../text/input.ts';
+import { describe, Fields, isReserved } from '../../text/map-reader.ts';
 import { didYouMean, quote, type Problems, type Span } from '../../text/problems.ts';
 import { suggest } from '../../text/suggest.ts';
+import * as types from '../value-types.ts';
+import { actionField, kindOfAction } from './action/action.ts';
+import { defineField } from './field.ts';
+
+/**
+ * An artifact of a dependency, or a file parameter. The environment variable `variable` holds the
+ * path at which the module finds the files.
+ */
+export type PipelineInput =
+  | { readonly variable: string; readonly module: string; readonly output: string }
+  | { readonly variable: string; readonly param: string };
+
+export interface PipelineFiles {
+  readonly inputs: readonly PipelineInput[];
+  readonly outputs: readonly OutputSpec[];
+}
 
 export type InputDraft = PipelineInput & { readonly span: Span };
 
@@ -29,7 +46,124 @@ export const variablePattern = /^[A-Za-z_][A-Za-z0-9_]*$/;
 export const outputPattern = /^[A-Za-z_][A-Za-z0-9_-]*$/;
 const FORM = '${{ needs.MODULE.outputs.NAME }} or ${{ params.NAME }}';
 
-export function checkFiles(fields: Fields, problems: Problems): FilesDraft {
+const pathType = types.nonEmptyText(PATTERN_LENGTH_MAX);
+const outputType = types.map({
+  path: {
+    type: pathType,
+    description: 'A path or pattern inside the working directory.',
+    required: true,
+  },
+  optional: {
+    type: types.boolean,
+    description: 'Lets the module succeed even if no file matches `path`.',
+    default: '`false`',
+  },
+});
+const outputKeys = types.keyNames(outputType);
+
+export const filesField = defineField({
+  keys: {
+    inputs: {
+      type: types.mapOf(
+        types.variableName,
+        types.oneOrList(types.expression, { minItems: 1, maxItems: FILES_PER_MODULE_MAX }),
+        { maxProperties: FILES_PER_MODULE_MAX },
+      ),
+      description:
+        'The files to fetch before the module starts. Each key names an environment variable that receives their path. Each value is `${{ needs.MODULE.outputs.NAME }}`, a list of those, or `${{ params.NAME }}`. Not allowed with `call`.',
+      expressions: true,
+    },
+    outputs: {
+      type: types.mapOf(types.matching(outputPattern), types.anyOf(pathType, outputType), {
+        maxProperties: FILES_PER_MODULE_MAX,
+      }),
+      description:
+        'The artifacts to keep, as a map from name to a path or pattern inside the working directory. Unlike in GitHub Actions, these are files; write values to `$SKEIN_OUTPUT`. Not allowed with `call`.',
+    },
+  },
+  dependsOn: [actionField],
+  draft: (fields, problems): { readonly files: FilesDraft } => ({
+    files: checkFiles(fields, problems),
+  }),
+  read: (
+    _fields,
+    _problems,
+    { files: { inputs, outputs } },
+  ): { readonly files: PipelineFiles } => ({
+    files: { inputs: inputs.map(({ span: _span, ...input }) => input), outputs },
+  }),
+  compile({ files }, { params, positions }) {
+    const inputs = files.inputs
+      .filter((input) => !isOmitted(input, params))
+      .map((input) =>
+        'param' in input ? input : { ...input, module: positions.get(input.module)! },
+      );
+    const { outputs } = files;
+    return inputs.length === 0 && outputs.length === 0 ? {} : { files: { inputs, outputs } };
+  },
+  toJson: ({ files, action }) => (kindOfAction(action).hasFiles ? filesToJson(files) : {}),
+});
+
+interface OutputsOnFailure {
+  /** Whether artifacts are kept even if the module fails. */
+  readonly outputsOnFailure: boolean;
+}
+
+export const outputsOnFailureField = defineField({
+  keys: {
+    'outputs-on-failure': {
+      type: types.boolean,
+      description:
+        'Keeps the artifacts even if the module fails, for example test reports. They can be downloaded, but other modules do not receive them.',
+      default: '`false`',
+    },
+  },
+  read(fields, problems): OutputsOnFailure {
+    const key = 'outputs-on-failure';
+    const outputsOnFailure = fields.flag(key) ?? false;
+    if (outputsOnFailure && fields.get('outputs') === undefined)
+      problems.add(
+        fields.keySpan(key),
+        `${fields.label(key)} belongs to \`outputs\`, which this module does not have`,
+      );
+    return { outputsOnFailure };
+  },
+  compile: ({ outputsOnFailure }) => (outputsOnFailure ? { outputsOnFailure } : {}),
+  toJson: ({ outputsOnFailure }) => (outputsOnFailure ? { 'outputs-on-failure': true } : {}),
+});
+
+/** Whether the input is an optional file parameter that this run was not given. */
+export function isOmitted(input: PipelineInput, params: Params): boolean {
+  return 'param' in input && params[input.param] === null;
+}
+
+function filesToJson({ inputs, outputs }: PipelineFiles): Readonly<Record<string, Json>> {
+  return {
+    inputs: Object.fromEntries(
+      Array.from(
+        Map.groupBy(inputs, ({ variable }) => variable),
+        ([variable, [only, ...more]]) => [
+          variable,
+          more.length === 0 ? inputText(only!) : [only!, ...more].map(inputText),
+        ],
+      ),
+    ),
+    outputs: Object.fromEntries(
+      outputs.map(({ name, pattern, optional }) => [
+        name,
+        optional === true ? { path: pattern, optional } : pattern,
+      ]),
+    ),
+  };
+}
+
+function inputText(input: PipelineInput): string {
+  return 'param' in input
+    ? `\${{ params['${input.param}'] }}`
+    : `\${{ needs[${literal(input.module)}].outputs.${input.output} }}`;
+}
+
+function checkFiles(fields: Fields, problems: Problems): FilesDraft {
   const inputs = entriesOf(fields, 'inputs', problems).flatMap((entry) =>
     readInputs(entry, fields, problems),
   );
@@ -109,7 +243,7 @@ function readOutput(entry: InputEntry, fields: Fields, problems: Problems): Outp
       ? textOf(entry, label, 'a path or a pattern such as out/*.mkv', problems)
       : map.text('path');
   if (pattern === undefined) return undefined;
-  const fault = patternFault(pattern);
+  const fault = patternFault(pattern, fields);
   if (fault !== undefined)
     problems.add(
       map?.get('path')?.span ?? value.span,
@@ -124,10 +258,10 @@ function readOutput(entry: InputEntry, fields: Fields, problems: Problems): Outp
   return { name: key, pattern, ...(optional ? { optional } : {}) };
 }
 
-function patternFault(pattern: string): string | undefined {
+function patternFault(pattern: string, fields: Fields): string | undefined {
   if (pattern.trim() === '') return 'is empty';
   if (pattern.length > PATTERN_LENGTH_MAX) return `has more than ${PATTERN_LENGTH_MAX} characters`;
-  if (hasExpression(pattern)) return 'holds an expression, which only `run` and `env` may';
+  if (hasExpression(pattern)) return fields.expressionFault;
   if (/\p{Cc}/u.test(pattern) || !pattern.isWellFormed())
     return 'holds a control character or half of a surrogate pair';
   if (pattern.includes('\\')) return 'holds a backslash: parts of a path are separated by /';

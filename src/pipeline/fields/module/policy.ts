@@ -1,89 +1,121 @@
-/** Reads how a run and its modules stand beside others: priority, parallelism, barrier, mutex, limit, hedge. */
+/** Reads how a module is scheduled relative to others: `priority`, `mutex`, `limit` and `hedge`. */
 import {
   HEDGE_FACTOR_MAX,
   HEDGE_FACTOR_MIN,
   LIMITS_PER_MODULE_MAX,
   PARALLEL_MAX,
 } from '../../../core/cell/spec/limits.ts';
-import {
-  ordinaryModule,
-  ordinaryRun,
-  PRIORITY_MAX,
-  PRIORITY_MIN,
-} from '../../../core/cell/spec/policy.ts';
-import type { Limit, ModulePolicy, RunPolicy } from '../../../core/cell/spec/types.ts';
+import { ordinaryModule, PRIORITY_MAX, PRIORITY_MIN } from '../../../core/cell/spec/policy.ts';
+import type { Limit, ModulePolicy } from '../../../core/cell/spec/types.ts';
 import { hasExpression } from '../../expressions/syntax.ts';
-import { describe, Fields } from '../../text/map-reader.ts';
-import type { InputMap, InputNode } from '../../text/input.ts';
-import { barrierWords, hedgeKeys, limitKeys } from '../keys.ts';
 import { NAME_LENGTH_MAX } from '../../limits.ts';
-import { didYouMean, quote, type Problems, type Span } from '../../text/problems.ts';
-import { suggest } from '../../text/suggest.ts';
+import type { InputMap, InputNode } from '../../text/input.ts';
+import { describe, Fields } from '../../text/map-reader.ts';
+import { quote, type Problems, type Span } from '../../text/problems.ts';
+import * as types from '../value-types.ts';
+import { effectfulField } from './effectful.ts';
+import { defineField } from './field.ts';
 
-const priorities = { min: PRIORITY_MIN, max: PRIORITY_MAX };
-const parallel = { min: 1, max: PARALLEL_MAX };
+export const priorities = { min: PRIORITY_MIN, max: PRIORITY_MAX };
+export const parallel = { min: 1, max: PARALLEL_MAX };
 /** What `hedge: true` means. */
 const HEDGE_FACTOR_DEFAULT = 2;
 
-export function checkRunPolicy(fields: Fields, problems: Problems): RunPolicy {
-  return {
-    priority: fields.integer('priority', priorities) ?? ordinaryRun.priority,
-    parallelMax: fields.integer('max-parallel', parallel) ?? ordinaryRun.parallelMax,
-    barrier: checkBarrier(fields, problems),
-  };
+export const priorityType = types.integer(PRIORITY_MIN, PRIORITY_MAX);
+
+const keyType = types.nonEmptyText(NAME_LENGTH_MAX);
+const limitType = types.map({
+  key: {
+    type: keyType,
+    description: 'The name of the limit. All runs in the cluster share it.',
+    required: true,
+  },
+  max: {
+    type: types.integer(1, PARALLEL_MAX),
+    description: 'The maximum number of modules with this key that run at once.',
+    required: true,
+  },
+});
+const limitKeys = types.keyNames(limitType);
+
+const hedgeType = types.map({
+  factor: {
+    type: types.number({ minimum: HEDGE_FACTOR_MIN, maximum: HEDGE_FACTOR_MAX }),
+    description: 'The second execution starts after this multiple of the predicted duration.',
+    default: `\`${HEDGE_FACTOR_DEFAULT}\``,
+  },
+});
+const hedgeKeys = types.keyNames(hedgeType);
+
+interface Policy {
+  readonly policy: ModulePolicy;
 }
 
-function checkBarrier(fields: Fields, problems: Problems): RunPolicy['barrier'] {
-  const node = fields.get('barrier');
-  if (node === undefined) return ordinaryRun.barrier;
-  const value = node.kind === 'scalar' ? node.value : undefined;
-  const word = barrierWords.find((known) => known === value);
-  if (word !== undefined) return word;
-  const meant =
-    typeof value === 'boolean'
-      ? value
-        ? 'wave'
-        : 'none'
-      : typeof value === 'string'
-        ? suggest(value, barrierWords)
-        : undefined;
-  problems.add(node.span, '`barrier` is no word that is known', {
-    found: describe(node),
-    allowed: barrierWords.join(', '),
-    hint: didYouMean(meant),
-  });
-  return ordinaryRun.barrier;
-}
+export const policyField = defineField({
+  keys: {
+    priority: {
+      type: priorityType,
+      description: 'The priority of this module, from 1 to 10. Higher priorities start first.',
+      default: "the pipeline's priority",
+    },
+    mutex: {
+      type: types.oneOrList(keyType, { maxItems: LIMITS_PER_MODULE_MAX }),
+      description:
+        'The names of locks that the module holds while it runs. Across all runs in the cluster, one module at a time holds each lock.',
+    },
+    limit: {
+      type: types.oneOrList(limitType, { maxItems: LIMITS_PER_MODULE_MAX }),
+      description:
+        'Limits how many modules with the same key run at once, across all runs in the cluster.',
+    },
+  },
+  read(fields, problems): Policy {
+    const limits = checkLimits(fields, fields.where, problems);
+    const priority = fields.integer('priority', priorities) ?? ordinaryModule.priority;
+    return { policy: { priority, limits, hedgeFactor: ordinaryModule.hedgeFactor } };
+  },
+  compile: ({ policy }) =>
+    policy.priority === 0 && policy.limits.length === 0 && policy.hedgeFactor === 0
+      ? {}
+      : { policy },
+  toJson: ({ policy: { priority, limits } }) => ({
+    ...(priority === 0 ? {} : { priority }),
+    limit: limits.map(({ key, max }) => ({ key, max })),
+  }),
+});
 
-export function checkModulePolicy(fields: Fields, where: string, problems: Problems): ModulePolicy {
-  const limits = checkLimits(fields, where, problems);
-  const policy: ModulePolicy = {
-    priority: fields.integer('priority', priorities) ?? ordinaryModule.priority,
-    limits,
-    hedgeFactor: checkHedge(fields, where, problems),
-  };
-  if (policy.hedgeFactor === 0) return policy;
-  const effectful = fields.get('effectful');
-  const against =
-    effectful?.kind === 'scalar' && effectful.value === true
-      ? 'effectful'
-      : limits.length === 0
-        ? undefined
-        : fields.get('mutex') === undefined
-          ? 'limit'
-          : 'mutex';
-  if (against !== undefined) {
-    const why =
-      against === 'effectful' ? 'never executed by two nodes at once' : 'counted once each';
-    problems.add(
-      fields.keySpan('hedge'),
-      `${fields.label('hedge')} and ${quote(against)} exclude each other`,
-      {
-        hint: `a hedge is a second copy, and modules with ${quote(against)} are ${why}; keep one of them`,
-      },
-    );
-  }
-  return policy;
+export const hedgeField = defineField({
+  keys: {
+    hedge: {
+      type: types.anyOf(types.boolean, hedgeType),
+      description:
+        'Starts a second execution on an idle node when the first takes much longer than predicted. The first result wins. Not allowed with `effectful`, `mutex` or `limit`.',
+      default: '`false`',
+    },
+  },
+  dependsOn: [policyField, effectfulField],
+  read(fields, problems, { module: { policy, effectful } }): Policy {
+    const hedgeFactor = checkHedge(fields, fields.where, problems);
+    if (hedgeFactor === 0) return { policy };
+    if (effectful) refuseHedge(fields, 'effectful', problems);
+    else if (policy.limits.length > 0)
+      refuseHedge(fields, fields.get('mutex') === undefined ? 'limit' : 'mutex', problems);
+    return { policy: { ...policy, hedgeFactor } };
+  },
+  toJson: ({ policy: { hedgeFactor } }) => ({
+    hedge: hedgeFactor === 0 ? false : { factor: hedgeFactor },
+  }),
+});
+
+function refuseHedge(fields: Fields, against: string, problems: Problems): void {
+  const why = against === 'effectful' ? 'never executed by two nodes at once' : 'counted once each';
+  problems.add(
+    fields.keySpan('hedge'),
+    `${fields.label('hedge')} and ${quote(against)} exclude each other`,
+    {
+      hint: `a hedge is a second copy, and modules with ${quote(against)} are ${why}; keep one of them`,
+    },
+  );
 }
 
 /** Mutexes first, each a limit of 1, in the order written. */

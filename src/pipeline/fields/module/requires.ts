@@ -1,128 +1,22 @@
-/** Reads `requires`: what a node must have to execute a module. */
 import type { Requires } from '../../../core/cell/spec/types.ts';
-import { isVersionRange } from '../../../core/lib/version-range.ts';
-import { describe, Fields, isReserved } from '../../text/map-reader.ts';
-import { archNames, laterRequiresKeys, osNames, requiresKeys } from '../keys.ts';
-import { CPU_MAX, CPU_MIN, REQUIRES_MAX } from '../../limits.ts';
-import { DEFAULT_REQUIRES } from '../../model.ts';
-import { didYouMean, quote, type Problems } from '../../text/problems.ts';
-import { suggest } from '../../text/suggest.ts';
+import { defineField } from './field.ts';
+import { itemsField } from './items/items.ts';
+import { checkRequires, DEFAULT_REQUIRES, requiresType } from './requirements.ts';
 
-const osAliases: Readonly<Record<string, string>> = {
-  macos: 'darwin',
-  osx: 'darwin',
-  mac: 'darwin',
-  windows: 'win32',
-  win: 'win32',
-  'ubuntu-latest': 'linux',
-  ubuntu: 'linux',
-};
-const archAliases: Readonly<Record<string, string>> = {
-  amd64: 'x64',
-  x86_64: 'x64',
-  'x86-64': 'x64',
-  aarch64: 'arm64',
-  armv7: 'arm',
-  i386: 'ia32',
-  x86: 'ia32',
-};
-
-export function checkRequires(fields: Fields, problems: Problems): Requires {
-  const node = fields.get('requires');
-  if (node === undefined) return DEFAULT_REQUIRES;
-  if (node.kind === 'list') {
-    fields.wrong(
-      node,
-      'requires',
-      'must be a map; several variants are not available in this version',
-      { allowed: requiresKeys.join(', ') },
-    );
-    return DEFAULT_REQUIRES;
-  }
-  if (node.kind !== 'map') {
-    fields.wrong(node, 'requires', 'must be a map', { allowed: requiresKeys.join(', ') });
-    return DEFAULT_REQUIRES;
-  }
-  const requires = new Fields(
-    node,
-    fields.label('requires'),
-    { known: requiresKeys, later: laterRequiresKeys },
-    problems,
-  );
-  return {
-    cpu: requires.number('cpu', { min: CPU_MIN, max: CPU_MAX }) ?? DEFAULT_REQUIRES.cpu,
-    memory: requires.size('memory') ?? DEFAULT_REQUIRES.memory,
-    labels: checkLabels(requires, problems),
-    tools: checkTools(requires, problems),
-    os: checkOneOf(requires, 'os', osNames, osAliases, problems),
-    arch: checkOneOf(requires, 'arch', archNames, archAliases, problems),
-  };
-}
-
-function checkLabels(fields: Fields, problems: Problems): string[] {
-  const labels = fields.texts('labels', REQUIRES_MAX) ?? [];
-  return labels.flatMap(({ text, span }) => {
-    if (/^[A-Za-z0-9_][A-Za-z0-9_./-]{0,62}(=\P{Cc}{0,63})?$/u.test(text) && !text.includes('${{'))
-      return [text];
-    problems.add(span, `${fields.label('labels')}: ${quote(text)} is no label`, {
-      allowed: 'key, or key=value',
-    });
-    return [];
-  });
-}
-
-const RANGE_LENGTH_MAX = 128;
-const toolPattern = /^[A-Za-z0-9_][A-Za-z0-9_.+-]{0,62}$/;
-/** A map of tool → version range; a list of names, or one name, asks for any version. */
-function checkTools(fields: Fields, problems: Problems): Record<string, string> {
-  const node = fields.get('tools');
-  const tools: Record<string, string> = {};
-  if (node === undefined) return tools;
-  const wanted =
-    node.kind === 'map'
-      ? node.entries.map(({ key, keySpan, value }) => ({ tool: key, span: keySpan, value }))
-      : (fields.texts('tools', REQUIRES_MAX) ?? []).map(({ text, span }) => ({
-          tool: text,
-          span,
-          value: undefined,
-        }));
-  if (wanted.length > REQUIRES_MAX)
-    fields.wrong(node, 'tools', `has ${wanted.length} items`, {
-      allowed: `at most ${REQUIRES_MAX}`,
-    });
-  for (const { tool, span, value } of wanted.slice(0, REQUIRES_MAX)) {
-    const range =
-      value === undefined || (value.kind === 'scalar' && value.value === null)
-        ? '*'
-        : value.kind === 'scalar'
-          ? value.source
-          : '';
-    if (!toolPattern.test(tool) || isReserved(tool))
-      problems.add(span, `${fields.label('tools')}: ${quote(tool)} is no tool name`);
-    else if (isVersionRange(range) && range.length <= RANGE_LENGTH_MAX) tools[tool] = range;
-    else if (value !== undefined)
-      problems.add(value.span, `${fields.label('tools')}: no version range for ${quote(tool)}`, {
-        found: describe(value),
-        allowed: 'such as >=6, 3.12, >=18 <23, or *',
-      });
-  }
-  return tools;
-}
-
-function checkOneOf(
-  fields: Fields,
-  key: string,
-  names: readonly string[],
-  aliases: Readonly<Record<string, string>>,
-  problems: Problems,
-): string[] {
-  const found = fields.texts(key, REQUIRES_MAX) ?? [];
-  return found.flatMap(({ text, span }) => {
-    if (names.includes(text)) return [text];
-    problems.add(span, `${fields.label(key)}: unknown ${key} ${quote(text)}`, {
-      allowed: names.join(', '),
-      hint: didYouMean(suggest(text, names, aliases)),
-    });
-    return [];
-  });
-}
+export const requiresField = defineField({
+  keys: {
+    requires: {
+      type: requiresType,
+      description:
+        'The resources and properties that a node must have to run the module. Expressions are allowed only with `foreach` or `strategy`, and may use `params`, `item` and `matrix`.',
+      default: 'one CPU slot on any node',
+    },
+  },
+  dependsOn: [itemsField],
+  read: (fields, problems, { module: { foreach } }): { readonly requires: Requires } => ({
+    // `itemsField` reads requirements that contain expressions, once for each item.
+    requires: foreach?.requires == null ? checkRequires(fields, problems) : DEFAULT_REQUIRES,
+  }),
+  compile: ({ requires }) => ({ requires }),
+  toJson: ({ requires }) => ({ requires: { ...requires, memory: `${requires.memory}B` } }),
+});

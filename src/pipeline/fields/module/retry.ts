@@ -1,15 +1,116 @@
-/** Reads `retry`: how often a module is tried, with which waits, and after which failures. */
+/** Reads `retry`: the number of attempts, the backoff, and the failures that are retried. */
 import { RETRY_ENDS_MAX, RETRY_FACTOR_MAX } from '../../../core/cell/spec/limits.ts';
 import type { RetrySpec } from '../../../core/cell/spec/types.ts';
-import { Fields } from '../../text/map-reader.ts';
-import type { InputNode } from '../../text/input.ts';
-import { laterRetryKeys, retryErrors, retryKeys } from '../keys.ts';
+import type { Json } from '../../../records/json.ts';
 import { ATTEMPTS_MAX, BACKOFF_MS_MAX, EXIT_CODE_MAX } from '../../limits.ts';
-import { DEFAULT_RETRY } from '../../model.ts';
+import type { InputNode } from '../../text/input.ts';
+import { Fields } from '../../text/map-reader.ts';
 import { didYouMean, type Problems } from '../../text/problems.ts';
 import { suggest } from '../../text/suggest.ts';
+import * as types from '../value-types.ts';
+import { defineField } from './field.ts';
 
-export function checkRetry(fields: Fields, where: string, problems: Problems): RetrySpec {
+const DEFAULT_RETRY: RetrySpec = {
+  attempts: 1,
+  backoffMs: 5000,
+  factor: 2,
+  jitter: true,
+  capMs: 300_000,
+};
+
+/** The errors that `only` and `never` accept in addition to exit codes. */
+export const retryErrors = [
+  'MODULE_EXIT',
+  'MODULE_SIGNAL',
+  'MODULE_MEMORY',
+  'MODULE_THREW',
+  'MODULE_TIMEOUT',
+] as const;
+
+const laterRetryKeys: readonly string[] = ['elsewhere'];
+
+const attempts = types.integer(1, ATTEMPTS_MAX);
+const failures = types.oneOrList(
+  types.anyOf(types.integer(1, EXIT_CODE_MAX), types.choice(retryErrors)),
+  { minItems: 1, maxItems: RETRY_ENDS_MAX },
+);
+const retryType = types.map({
+  attempts: {
+    type: attempts,
+    description:
+      'The number of attempts, including the first. Losing a node does not use up an attempt.',
+    default: '`1`',
+  },
+  backoff: {
+    type: types.duration,
+    description: 'The delay before the second attempt.',
+    default: '`5s`',
+  },
+  factor: {
+    type: types.number({ minimum: 1, maximum: 100 }),
+    description: 'The factor by which the delay grows after each attempt.',
+    default: '`2`',
+  },
+  jitter: {
+    type: types.boolean,
+    description: 'Multiplies each delay by a random factor between 0.5 and 1.5.',
+    default: '`true`',
+  },
+  cap: {
+    type: types.duration,
+    description: 'The maximum delay between attempts.',
+    default: '`5m`',
+  },
+  only: {
+    type: failures,
+    description: 'The exit codes and errors that are retried. Any other failure is final.',
+    default: 'all failures',
+  },
+  never: {
+    type: failures,
+    description: 'The exit codes and errors that are never retried, even if `only` lists them.',
+  },
+  memory: {
+    type: types.matching(/^x\d{1,3}(\.\d{1,9})?$/),
+    description:
+      'A factor, such as `x2`, by which `requires.memory` grows after an attempt is killed for running out of memory.',
+    default: '`x1`',
+  },
+});
+export const retryKeys = types.keyNames(retryType);
+
+export const retryField = defineField({
+  keys: {
+    retry: {
+      type: types.anyOf(attempts, retryType),
+      description: 'Retries the module when it fails. A number is the total number of attempts.',
+      default: '`1`',
+    },
+  },
+  read: (fields, problems): { readonly retry: RetrySpec } => ({
+    retry: checkRetry(fields, problems),
+  }),
+  compile: ({ retry }) => ({ retry }),
+  toJson: ({ retry }) => ({
+    retry: {
+      attempts: retry.attempts,
+      backoff: `${retry.backoffMs}ms`,
+      factor: retry.factor,
+      jitter: retry.jitter,
+      cap: `${retry.capMs}ms`,
+      ...(retry.only === undefined ? {} : { only: retry.only.map(retryEndToJson) }),
+      ...(retry.never === undefined ? {} : { never: retry.never.map(retryEndToJson) }),
+      ...(retry.memoryFactor === undefined ? {} : { memory: `x${retry.memoryFactor}` }),
+    },
+  }),
+});
+
+/** Exit codes are written as numbers. */
+function retryEndToJson(end: string): Json {
+  return /^\d/.test(end) ? Number(end) : end;
+}
+
+function checkRetry(fields: Fields, problems: Problems): RetrySpec {
   const node = fields.get('retry');
   if (node === undefined) return DEFAULT_RETRY;
   const bounds = { min: 1, max: ATTEMPTS_MAX };
@@ -23,7 +124,7 @@ export function checkRetry(fields: Fields, where: string, problems: Problems): R
   }
   const retry = new Fields(
     node,
-    `${where}: \`retry\``,
+    fields.label('retry'),
     { known: retryKeys, later: laterRetryKeys },
     problems,
   );

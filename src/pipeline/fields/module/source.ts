@@ -1,66 +1,51 @@
-/** Reads `source`: of the pipeline, the files beside it that come along; of a module, which of them it gets. */
-import path from 'node:path';
+/** Reads a module's `source`, which selects the source files that the module receives. */
 import { FILES_PER_MODULE_MAX, PATTERN_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
-import type { Fields } from '../../text/map-reader.ts';
+import { SOURCE_VARIABLE, sourceParam } from '../../../core/cell/spec/source.ts';
 import type { InputNode } from '../../text/input.ts';
-import { SOURCE_PATTERNS_MAX } from '../../limits.ts';
-import { quote, type Problems } from '../../text/problems.ts';
+import type { Fields } from '../../text/map-reader.ts';
+import type { Problems } from '../../text/problems.ts';
+import * as types from '../value-types.ts';
+import { defineField } from './field.ts';
 
-const FORM = '. (the folder of the pipeline), a path or a pattern in it, or a list of them';
-
-/** @returns as written; empty when nothing comes along. */
-export function checkSource(fields: Fields, problems: Problems): readonly string[] {
-  const patterns = fields.texts('source', SOURCE_PATTERNS_MAX) ?? [];
-  for (const { text, span } of patterns) {
-    const fault = pathFault(text.replace(/^!/, ''));
-    if (fault !== undefined)
-      problems.add(span, `\`source\` ${fault}`, { found: quote(text), allowed: FORM });
-  }
-  const [first] = patterns;
-  if (first !== undefined && patterns.every(({ text }) => text.startsWith('!')))
-    problems.add(first.span, '`source` only says what stays away', {
-      hint: `put what comes along in front: [., ${JSON.stringify(first.text)}]`,
-    });
-  return patterns.map(({ text }) => text);
+interface SourceFolder {
+  /** The source directory that becomes the working directory: '' for the root, null for none. */
+  readonly source: string | null;
 }
 
-/** What comes along with the pipeline that uses this one as a part. */
-export interface CommonSource {
-  readonly directory: string;
-  readonly patterns: readonly string[];
-}
+const folderType = types.map({
+  folder: {
+    type: types.text({ maxLength: PATTERN_LENGTH_MAX }),
+    description: 'The subdirectory of the source files that becomes the working directory.',
+    required: true,
+  },
+});
 
-/** @param own what the part says itself: it may say the same. @returns what its modules find. */
-export function commonSource(
-  fields: Fields,
-  own: readonly string[],
-  directory: string | null,
-  common: CommonSource,
-  problems: Problems,
-): readonly string[] {
-  const placed = (from: string | null, patterns: readonly string[]): string =>
-    patterns
-      .map(
-        (each) => (each.startsWith('!') ? '!' : '') + path.join(from ?? '', each.replace(/^!/, '')),
-      )
-      .toSorted()
-      .join('\n');
-  if (own.length > 0 && placed(directory, own) !== placed(common.directory, common.patterns))
-    problems.add(
-      fields.keySpan('source'),
-      '`source` differs from that of the pipeline which uses this one',
-      {
-        hint: 'all modules of a run get the same files: name them in that pipeline, and leave `source` out here',
-      },
-    );
-  return common.patterns;
-}
+export const sourceField = defineField({
+  keys: {
+    source: {
+      type: types.anyOf(types.boolean, folderType),
+      description:
+        "Selects which of the pipeline's source files the module receives. With `false`, its working directory starts empty.",
+      default: 'all source files',
+    },
+  },
+  read: (fields, problems, { pipeline }): SourceFolder => ({
+    source: checkModuleSource(fields, pipeline.source, problems),
+  }),
+  compile({ source }, _context, { files = { inputs: [], outputs: [] } }) {
+    if (source === null) return {};
+    const input = { variable: SOURCE_VARIABLE, param: sourceParam(source) };
+    return { files: { ...files, inputs: [...files.inputs, input] } };
+  },
+  toJson: ({ source }, pipeline) =>
+    pipeline.source.length === 0 ? {} : { source: source === null ? false : { folder: source } },
+});
 
 /**
  * @param common what comes along with the run.
  * @returns the folder of the sources that becomes the work folder, '' for all of them; null = the work folder is empty.
  */
-export function checkModuleSource(
+function checkModuleSource(
   fields: Fields,
   common: readonly string[],
   problems: Problems,
@@ -94,7 +79,7 @@ export function checkModuleSource(
     ? 'leads out of the sources'
     : folder === ''
       ? undefined
-      : pathFault(folder);
+      : pathFault(folder, fields);
   if (fault !== undefined)
     problems.add(node.span, `${fields.label('source')}: \`folder\` ${fault}`, {
       allowed: 'a folder of the sources',
@@ -123,12 +108,12 @@ function folderOf(node: InputNode): string | undefined {
     : undefined;
 }
 
-function pathFault(text: string): string | undefined {
+export function pathFault(text: string, fields: Fields): string | undefined {
   if (text.trim() === '') return 'names nothing';
   if (text.length > PATTERN_LENGTH_MAX) return `has more than ${PATTERN_LENGTH_MAX} characters`;
   if (/\p{Cc}/u.test(text) || !text.isWellFormed())
     return 'holds a control character or half of a surrogate pair';
-  if (text.includes('${{')) return 'holds an expression, which only `run` and `env` may';
+  if (text.includes('${{')) return fields.expressionFault;
   if (text.includes('\\')) return 'holds a backslash: parts of a path are separated by /';
   if (/^(?:\/|~|[A-Za-z]:)/.test(text)) return 'is not relative to the pipeline file';
   return undefined;

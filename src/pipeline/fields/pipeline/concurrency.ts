@@ -1,4 +1,7 @@
 /** Reads `concurrency`: a name, or a map with the name of the group. Both as in GitHub Actions. */
+import type { Concurrency } from '../../../core/cell/spec/types.ts';
+import { SkeinError } from '../../../errors.ts';
+import { evaluateEnv } from '../../expressions/expressions.ts';
 import {
   ExpressionProblem,
   hasExpression,
@@ -6,28 +9,84 @@ import {
   parseTemplate,
   referencesOf,
 } from '../../expressions/syntax.ts';
-import { describe, Fields } from '../../text/map-reader.ts';
-import type { InputNode } from '../../text/input.ts';
-import { concurrencyKeys, queueWords } from '../keys.ts';
 import { NAME_LENGTH_MAX } from '../../limits.ts';
-import type { ParamSpec, PipelineConcurrency } from '../../model.ts';
-import { didYouMean, type Problems, type Span } from '../../text/problems.ts';
-import { checkTemplate, type Scope } from '../references.ts';
+import { withWrittenNumbers } from '../../params/number-params.ts';
+import { readsAny } from '../../params/placeholders.ts';
+import type { Params, ParamSpec } from '../../params/spec.ts';
+import type { InputNode } from '../../text/input.ts';
+import { describe, Fields } from '../../text/map-reader.ts';
+import { didYouMean, quote, type Problems, type Span } from '../../text/problems.ts';
 import { suggest } from '../../text/suggest.ts';
+import type { CompileContext } from '../module/field.ts';
+import { checkTemplate, type Scope } from '../references.ts';
+import * as types from '../value-types.ts';
+import { definePipelineField } from './field.ts';
+import { pipelineNameField } from './name.ts';
+import { paramsField } from './params.ts';
 
 const FORM = 'NAME or { group: NAME, cancel-in-progress: true }';
 
-/** @param text the whole file. @returns null where no run waits for another one. */
-export function checkConcurrency(
-  fields: Fields,
-  params: Readonly<Record<string, ParamSpec>>,
-  text: string,
-  problems: Problems,
-): PipelineConcurrency | null {
-  const node = fields.get('concurrency');
-  if (node === undefined) return null;
-  return new Reader(params, text, problems).read(node, fields);
+const queueWords = ['single', 'max'] as const;
+
+export interface PipelineConcurrency {
+  /** The name of the group. It may contain expressions over parameters. */
+  readonly group: string;
+  /** A string is an expression over parameters. */
+  readonly cancelInProgress: boolean | string;
+  readonly queue: Concurrency['queue'];
 }
+
+interface ConcurrencyGroup {
+  /** The group of which one run at a time is in progress, or null if runs do not wait. */
+  readonly concurrency: PipelineConcurrency | null;
+}
+
+const groupType = types.nonEmptyText();
+const concurrencyType = types.map({
+  group: {
+    type: groupType,
+    description: 'The name of the group. Expressions may use `params` and `run`.',
+    required: true,
+    expressions: true,
+  },
+  'cancel-in-progress': {
+    type: types.anyOf(types.boolean, types.expression),
+    description: 'Cancels the run that is in progress instead of waiting for it to finish.',
+    default: '`false`',
+    expressions: true,
+  },
+  queue: {
+    type: types.choice(queueWords),
+    description:
+      'With `single`, a new run cancels the run that is waiting. With `max`, runs wait in the order of submission.',
+    default: '`single`',
+  },
+});
+const concurrencyKeys = types.keyNames(concurrencyType);
+
+export const concurrencyField = definePipelineField({
+  keys: {
+    concurrency: {
+      type: types.anyOf(groupType, concurrencyType),
+      description:
+        'Allows one run at a time in the named group, across all pipelines in the cluster. A string is the name of the group.',
+      expressions: true,
+    },
+  },
+  dependsOn: [pipelineNameField, paramsField],
+  read(fields, problems, { pipeline, file }): ConcurrencyGroup {
+    const node = fields.get('concurrency');
+    if (node === undefined) return { concurrency: null };
+    return { concurrency: new Reader(pipeline.params, file.text, problems).read(node, fields) };
+  },
+  compile: ({ name, concurrency }, context) =>
+    concurrency === null ? {} : compileConcurrency(name, concurrency, context),
+  toJson({ concurrency }) {
+    if (concurrency === null) return {};
+    const { group, cancelInProgress, queue } = concurrency;
+    return { concurrency: { group, 'cancel-in-progress': cancelInProgress, queue } };
+  },
+});
 
 class Reader {
   readonly #scope: Scope;
@@ -147,4 +206,55 @@ function unknownYet(template: string): string | undefined {
     if (error instanceof ExpressionProblem) return undefined;
     throw error;
   }
+}
+
+/** A placeholder for `run.id`, which is not assigned until the run is accepted. */
+const OWN_ID = '\0id\0';
+
+/** Returns nothing if the group depends on a missing parameter. @throws SkeinError PARAM_INVALID */
+function compileConcurrency(
+  pipeline: string,
+  concurrency: PipelineConcurrency,
+  { params, numbers, standIns }: CompileContext,
+): { readonly concurrency?: Concurrency } {
+  const { group: written, cancelInProgress: cancels, queue } = concurrency;
+  if ([written, String(cancels)].some((template) => isUnknown(template, standIns))) return {};
+  const textOf = (template: string): string => {
+    const { text = '' } = withWrittenNumbers({ text: template }, numbers);
+    try {
+      const context = { params, needs: {}, run: { id: OWN_ID, name: pipeline } };
+      return evaluateEnv({ text }, context)['text'] ?? '';
+    } catch (error) {
+      const why = (error as Error).message.replace(/^env text: /, '');
+      throw wrong(`${quote(template)}: ${why}`, error);
+    }
+  };
+  const group = textOf(written);
+  // No other run can be in a group whose name contains this run's ID.
+  if (group.includes(OWN_ID)) return {};
+  if (group.trim() === '' || group.length > NAME_LENGTH_MAX || /\p{Cc}/u.test(group))
+    throw wrong(
+      `group ${quote(written)} is ${JSON.stringify(group.slice(0, NAME_LENGTH_MAX))}, allowed are 1 to ${NAME_LENGTH_MAX} characters on one line`,
+    );
+  const answer = typeof cancels === 'boolean' ? String(cancels) : textOf(cancels);
+  if (answer !== 'true' && answer !== 'false')
+    throw wrong(
+      `\`cancel-in-progress\` ${quote(String(cancels))} is ${JSON.stringify(answer)}, allowed are true and false`,
+    );
+  if (answer === 'true' && queue === 'max')
+    throw wrong('`queue: max` and `cancel-in-progress` exclude each other, which is true here');
+  return { concurrency: { group, cancelInProgress: answer === 'true', queue } };
+}
+
+function isUnknown(template: string, standIns: Params): boolean {
+  return (
+    hasExpression(template) &&
+    parseTemplate(template).some(
+      (part) => part.kind === 'expression' && readsAny(part.text, standIns),
+    )
+  );
+}
+
+function wrong(what: string, cause?: unknown): SkeinError {
+  return new SkeinError('PARAM_INVALID', `\`concurrency\`: ${what}`, {}, { cause });
 }

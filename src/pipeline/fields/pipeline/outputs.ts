@@ -1,29 +1,72 @@
 /** Reads `outputs` of a pipeline: what another one gets of it that uses it as a part. */
-import {
-  hasExpression,
-  isPlainReference,
-  parseExpression,
-  parseTemplate,
-  ExpressionProblem,
-} from '../../expressions/syntax.ts';
-import { outputPattern } from '../module/files.ts';
-import { describe, isReserved, type Fields } from '../../text/map-reader.ts';
-import type { InputEntry } from '../../text/input.ts';
-import { KEY_LENGTH_MAX } from '../../limits.ts';
-import { quote, type Problems, type Span } from '../../text/problems.ts';
-import { checkTemplate, type Scope } from '../references.ts';
 import { renamedTemplate } from '../../expressions/renaming.ts';
-
-/** By name, in the words of a module that needs all others. */
-export type OutputsDraft = ReadonlyMap<string, { readonly value: string; readonly span: Span }>;
+import { ExpressionProblem, isOneName } from '../../expressions/syntax.ts';
+import { KEY_LENGTH_MAX } from '../../limits.ts';
+import type { InputEntry } from '../../text/input.ts';
+import { describe, isReserved } from '../../text/map-reader.ts';
+import { quote, type Problems, type Span } from '../../text/problems.ts';
+import { outputPattern } from '../module/files.ts';
+import { checkTemplate, valuesOf, type WrittenValues } from '../references.ts';
+import * as types from '../value-types.ts';
+import { definePipelineField } from './field.ts';
 
 const FORM = '${{ modules.MODULE.outputs.NAME }}';
 
-export function checkOutputs(fields: Fields, problems: Problems): OutputsDraft {
-  return new Map(
-    (fields.map('outputs')?.entries ?? []).flatMap((entry) => readOutput(entry, problems)),
-  );
+interface Outputs {
+  /**
+   * The outputs that a pipeline which uses this one can read. Their expressions are rewritten from
+   * `modules.NAME` to `needs.NAME`, as if they belonged to a module that depends on all others.
+   */
+  readonly outputs: Readonly<Record<string, string>>;
 }
+
+const outputType = types.map({
+  description: {
+    type: types.text(),
+    description: 'A note for readers of the file. Skein ignores it.',
+  },
+  value: {
+    type: types.text(),
+    description: 'The value of the output.',
+    required: true,
+    expressions: true,
+  },
+});
+
+export const outputsField = definePipelineField({
+  keys: {
+    outputs: {
+      type: types.mapOf(types.matching(outputPattern), types.anyOf(types.text(), outputType)),
+      description:
+        'The values and artifacts that this pipeline exposes when another one includes it with `uses`, such as `${{ modules.MODULE.outputs.NAME }}`.',
+      expressions: true,
+    },
+  },
+  draft: (fields, problems): { readonly outputs: WrittenValues } => ({
+    outputs: new Map(
+      (fields.map('outputs')?.entries ?? []).flatMap((entry) => readOutput(entry, problems)),
+    ),
+  }),
+  read: (_fields, _problems, { outputs }): Outputs => ({ outputs: valuesOf(outputs) }),
+  check({ outputs }, { scope, text, problems }) {
+    const afterAll = { ...scope, needs: scope.modules, env: new Set<string>() };
+    for (const [name, { value, span }] of outputs) {
+      const label = `\`outputs\`: ${quote(name)}`;
+      // An artifact has no value, but a plain reference may pass it on.
+      const files = isOneName(value) ? new Set<string>() : scope.files;
+      checkTemplate(value, span, text, { ...afterAll, label, files }, problems);
+    }
+  },
+  toJson({ outputs }) {
+    const entries = Object.entries(outputs).map(([name, value]) => [
+      name,
+      renamedTemplate(value, (context) =>
+        context === 'needs' ? { text: 'modules', parts: 0 } : undefined,
+      ),
+    ]);
+    return entries.length === 0 ? {} : { outputs: Object.fromEntries(entries) };
+  },
+});
 
 function readOutput(
   { key, keySpan, value }: InputEntry,
@@ -52,36 +95,5 @@ function readOutput(
     if (!(error instanceof ExpressionProblem)) throw error;
     problems.add(inner.span, `\`outputs\`: ${quote(key)}: ${error.message}`, { hint: error.hint });
     return [];
-  }
-}
-
-/** @param scope of a module that needs all others. */
-export function checkOutputValues(
-  outputs: OutputsDraft,
-  text: string,
-  scope: Scope,
-  problems: Problems,
-): void {
-  for (const [name, { value, span }] of outputs) {
-    const label = `\`outputs\`: ${quote(name)}`;
-    // Files have no value, and are passed on as they are.
-    const files = isOneName(value) ? new Set<string>() : scope.files;
-    checkTemplate(value, span, text, { ...scope, label, files }, problems);
-  }
-}
-
-/** Whether it is nothing but one output of one module. */
-export function isOneName(template: string): boolean {
-  if (!hasExpression(template)) return false;
-  try {
-    const [part, ...rest] = parseTemplate(template.trim());
-    return (
-      part?.kind === 'expression' &&
-      rest.length === 0 &&
-      isPlainReference(parseExpression(part.text))
-    );
-  } catch (error) {
-    if (error instanceof ExpressionProblem) return false;
-    throw error;
   }
 }

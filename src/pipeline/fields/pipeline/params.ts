@@ -1,13 +1,21 @@
 /** Reads `params`: the typed inputs of a pipeline, checked before any value is given. */
-import { Fields, isReserved, valueFault } from '../../text/map-reader.ts';
-import { isAsWritten } from '../../../core/lib/written.ts';
-import type { InputMap, InputNode, InputScalar, Scalar } from '../../text/input.ts';
-import { laterParamTypes, paramKeys, paramTypes } from '../keys.ts';
+import { isAsWritten, rawNumber } from '../../../core/lib/written.ts';
+import type { Json } from '../../../records/json.ts';
 import { KEY_LENGTH_MAX, PARAMS_MAX } from '../../limits.ts';
-import type { ParamSpec, ParamType, ParamValue } from '../../model.ts';
-import { isFileType, readGivenFiles } from '../../files/param-files.ts';
+import { isFileType, readGivenFiles } from '../../params/given-files.ts';
+import {
+  paramFault,
+  type ParamSpec,
+  type ParamSpecs,
+  type ParamType,
+  type ParamValue,
+} from '../../params/spec.ts';
+import type { InputMap, InputNode, InputScalar, Scalar } from '../../text/input.ts';
+import { Fields, isReserved } from '../../text/map-reader.ts';
 import { didYouMean, quote, type Problems } from '../../text/problems.ts';
 import { suggest } from '../../text/suggest.ts';
+import * as types from '../value-types.ts';
+import { definePipelineField } from './field.ts';
 
 const namePattern = /^[A-Za-z_][A-Za-z0-9_-]*$/;
 const typeAliases: Readonly<Record<string, string>> = {
@@ -26,10 +34,65 @@ const typeAliases: Readonly<Record<string, string>> = {
   blob: 'file',
 };
 
-export function checkParams(
-  map: InputMap | undefined,
-  problems: Problems,
-): Record<string, ParamSpec> {
+export const paramTypes = ['string', 'integer', 'number', 'boolean', 'file', 'files'] as const;
+
+const laterParamTypes: readonly string[] = ['secret'];
+
+const paramType = types.map({
+  type: {
+    type: types.choice(paramTypes),
+    description:
+      "The type of the value. `file` and `files` are uploaded from the submitter's machine, and modules receive them through `inputs`.",
+    default: '`string`',
+  },
+  description: {
+    type: types.text(),
+    description: 'Explains the parameter to people who submit the pipeline.',
+  },
+  required: {
+    type: types.boolean,
+    description:
+      'Refuses a run without this parameter. An optional parameter without a default is null.',
+    default: '`true` unless there is a `default`',
+  },
+  default: {
+    type: types.scalar,
+    description:
+      'The value to use if none is given. For files, it is a path or pattern relative to the pipeline file.',
+  },
+  min: { type: types.number(), description: 'The smallest allowed number.' },
+  max: { type: types.number(), description: 'The largest allowed number.' },
+  enum: { type: types.list(types.scalar, { minItems: 1 }), description: 'The allowed values.' },
+});
+export const paramKeys = types.keyNames(paramType);
+
+export const paramsField = definePipelineField({
+  keys: {
+    params: {
+      type: types.mapOf(types.matching(namePattern), paramType),
+      description:
+        'The parameters of a run, by name. Set them with `-p NAME=VALUE` and read them as `${{ params.NAME }}`.',
+    },
+  },
+  read: (fields, problems): { readonly params: ParamSpecs } => ({
+    params: checkParams(fields.map('params'), problems),
+  }),
+  toJson: ({ params }) => ({
+    params: Object.fromEntries(
+      Object.entries(params).map(([name, spec]) => [name, paramToJson(spec)]),
+    ),
+  }),
+});
+
+function paramToJson({ written, ...spec }: ParamSpec): Json {
+  const noted = written === undefined ? spec : { ...spec, default: rawNumber(written) };
+  const given = Object.entries(noted).filter(
+    ([key, value]) => value !== null && !(key === 'enum' && spec.enum.length === 0),
+  );
+  return Object.fromEntries(given) as Json;
+}
+
+function checkParams(map: InputMap | undefined, problems: Problems): Record<string, ParamSpec> {
   const params: Record<string, ParamSpec> = {};
   if (map === undefined) return params;
   if (map.entries.length > PARAMS_MAX)
@@ -195,18 +258,4 @@ function fits(value: ParamValue, type: ParamType): boolean {
   if (type === 'number') return Number.isFinite(value);
   if (isFileType(type)) return false;
   return typeof value === type;
-}
-
-/** @returns why `value`, already of the right type, is not allowed: the rest of a sentence about it. */
-export function paramFault(
-  value: ParamValue,
-  { min, max, enum: values }: ParamSpec,
-): string | undefined {
-  if (typeof value === 'number') {
-    if (min !== null && value < min) return `must be at least ${min}`;
-    if (max !== null && value > max) return `must be at most ${max}`;
-  }
-  if (values.length > 0 && !values.includes(value))
-    return `must be one of ${values.map(String).join(', ')}`;
-  return typeof value === 'string' ? valueFault(value) : undefined;
 }

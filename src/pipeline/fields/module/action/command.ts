@@ -1,6 +1,6 @@
 /** What a person wrote as a command, as the shell of a node gets it. */
 import { hasExpression, parseTemplate } from '../../../expressions/syntax.ts';
-import type { RunAction } from '../../../model.ts';
+import type { RunAction } from './run-action.ts';
 import { startOf } from './services.ts';
 import { asScriptFile, interpreterOf } from './shebang.ts';
 

@@ -2,16 +2,73 @@
  * `services` of a module: programs that are started before its command, in the same place, and end with it. They become a
  * part of the command, so that nodes know nothing of them: what a command leaves in the background ends with it anyway.
  */
+import type { Json } from '../../../../records/json.ts';
 import { STORED_SERVICE_PRELUDE } from '../../../../records/stored-services.ts';
-import { Fields, isReserved } from '../../../text/map-reader.ts';
-import type { InputEntry } from '../../../text/input.ts';
-import { serviceKeys } from '../../keys.ts';
 import { KEY_LENGTH_MAX, SERVICES_MAX } from '../../../limits.ts';
-import type { Service } from '../../../model.ts';
+import type { InputEntry } from '../../../text/input.ts';
+import { Fields, isReserved } from '../../../text/map-reader.ts';
 import { quote, type Problems } from '../../../text/problems.ts';
+import type { Key } from '../../value-types.ts';
+import * as types from '../../value-types.ts';
+
+export interface Service {
+  readonly name: string;
+  /** The command, including its expressions. */
+  readonly run: string;
+  /** The environment variable that receives a free port, or '' for none. */
+  readonly port: string;
+  /** A command that succeeds once the service is ready. If it is '', the port is probed, if there is one. */
+  readonly ready: string;
+  readonly readyMs: number;
+}
 
 const READY_MS = 60_000;
 const READY_MS_MAX = 3_600_000;
+
+const serviceType = types.map({
+  run: {
+    type: types.nonEmptyText(),
+    description: 'The shell command that runs the service.',
+    required: true,
+    expressions: true,
+  },
+  port: {
+    type: types.matching(/^[A-Za-z_]\w*$/),
+    description: 'The name of an environment variable that receives a free port for the service.',
+  },
+  ready: {
+    type: types.text(),
+    description: 'A readiness check: a command that is repeated until it succeeds.',
+    default: 'wait until `port` accepts connections',
+    expressions: true,
+  },
+  timeout: {
+    type: types.duration,
+    description: 'How long to wait for the service to become ready before the module fails.',
+    default: '`60s`',
+  },
+});
+const serviceKeys = types.keyNames(serviceType);
+
+export const servicesKey: Key = {
+  type: types.mapOf(types.matching(/^[\w.-]+$/), serviceType),
+  description:
+    'Background programs that the command needs, such as a database, by name. They start before the command on the same node and stop with it.',
+};
+
+export function servicesToJson(services: readonly Service[]): Json {
+  return Object.fromEntries(
+    services.map(({ name, run, port, ready, readyMs }) => [
+      name,
+      {
+        run,
+        ...(port === '' ? {} : { port }),
+        ...(ready === '' ? {} : { ready }),
+        timeout: `${readyMs}ms`,
+      },
+    ]),
+  );
+}
 
 export function checkServices(fields: Fields, problems: Problems): readonly Service[] {
   const map = fields.map('services');

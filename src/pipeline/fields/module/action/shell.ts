@@ -1,11 +1,12 @@
-/** Reads `shell` and `working-directory`: of a module, and for all of them in `defaults`. */
-import { Fields } from '../../../text/map-reader.ts';
-import { runKeys } from '../../keys.ts';
+/** Reads `shell` and `working-directory`, in a module or in the pipeline's `defaults`. */
 import { PATTERN_LENGTH_MAX } from '../../../../core/cell/spec/limits.ts';
-import type { RunAction } from '../../../model.ts';
-import { didYouMean, type Problems } from '../../../text/problems.ts';
-import { interpreterOf, shells } from './shebang.ts';
+import { Fields } from '../../../text/map-reader.ts';
+import { didYouMean } from '../../../text/problems.ts';
 import { suggest } from '../../../text/suggest.ts';
+import type { Keys } from '../../value-types.ts';
+import * as types from '../../value-types.ts';
+import type { RunAction } from './run-action.ts';
+import { interpreterOf, shells } from './shebang.ts';
 
 export type RunSettings = Pick<RunAction, 'shell' | 'folder'>;
 
@@ -19,16 +20,22 @@ const named: Readonly<Record<string, string | undefined>> = {
 const FORM =
   'bash, sh, python, pwsh, or a command with {0} where the file stands, as `perl -w {0}`';
 
-/** `defaults: { run: { shell: …, working-directory: … } }` */
-export function checkDefaults(fields: Fields, problems: Problems): RunSettings {
-  const map = fields.map('defaults');
-  if (map === undefined) return {};
-  const defaults = new Fields(map, '`defaults`', { known: ['run'] }, problems);
-  const run = defaults.map('run');
-  return run === undefined
-    ? {}
-    : checkRunSettings(new Fields(run, '`defaults`: `run`', { known: runKeys }, problems));
-}
+export const runSettingKeys: Keys<'shell' | 'working-directory'> = {
+  shell: {
+    type: types.nonEmptyText(),
+    description:
+      'The program that runs the command: `bash`, `sh`, `python`, `pwsh`, or a command line with `{0}` in place of the script file.',
+    default: '`bash`',
+  },
+  'working-directory': {
+    type: types.nonEmptyText(PATTERN_LENGTH_MAX),
+    description:
+      "The directory in which the command starts, relative to the module's working directory.",
+    default: '`.`',
+    expressions: true,
+  },
+};
+export const runKeys = Object.keys(runSettingKeys);
 
 export function checkRunSettings(fields: Fields): RunSettings {
   const shell = readShell(fields);

@@ -1,24 +1,54 @@
-/** Reads a module that stands for all modules of another pipeline: `uses: ./other.yaml` and `with`. */
+/** Reads a module that includes a reusable pipeline: `uses: ./other.yaml` and `with`. */
 import type { OutputSpec } from '../../../../core/cell/spec/types.ts';
 import { isSkeinError } from '../../../../errors.ts';
-import { isOneName } from '../../pipeline/outputs.ts';
-import { hasExpression } from '../../../expressions/syntax.ts';
-import { describe, type Fields } from '../../../text/map-reader.ts';
-import type { InputEntry } from '../../../text/input.ts';
-import type { ParamSpec, Pipeline } from '../../../model.ts';
-import { isFileType } from '../../../files/param-files.ts';
-import { resolveParams } from '../../../params/resolve.ts';
-import { isPart, type Parts } from '../../../reusable/load.ts';
-import { didYouMean, quote, type Problems, type Span } from '../../../text/problems.ts';
 import { namesOf } from '../../../expressions/renaming.ts';
+import { hasExpression, isOneName } from '../../../expressions/syntax.ts';
+import { isFileType } from '../../../params/given-files.ts';
+import { resolveParams } from '../../../params/resolve.ts';
+import type { ParamSpec } from '../../../params/spec.ts';
+import type { InputEntry } from '../../../text/input.ts';
+import { describe, type Fields } from '../../../text/map-reader.ts';
+import { didYouMean, quote, type Problems, type Span } from '../../../text/problems.ts';
 import { suggest } from '../../../text/suggest.ts';
+import { checkTemplate, type Scope, type WrittenValues } from '../../references.ts';
+import * as types from '../../value-types.ts';
+import { defineField, type ReusablePipeline, type Surroundings } from '../field.ts';
+import { filesField, type FilesDraft } from '../files.ts';
+import { isPart } from './action.ts';
 
 export interface PartDraft {
   readonly file: string;
-  readonly pipeline: Pipeline;
-  /** What is given, by the name of the parameter: text, in which there may be expressions. */
-  readonly given: ReadonlyMap<string, { readonly value: string; readonly span: Span }>;
+  readonly pipeline: ReusablePipeline;
+  /** The values under `with`, by parameter name. */
+  readonly given: WrittenValues;
 }
+
+interface Included {
+  /** Set if the module is replaced by the modules of a reusable pipeline. */
+  readonly part: PartDraft | undefined;
+  readonly files: FilesDraft;
+}
+
+export const withField = defineField({
+  keys: {
+    with: {
+      type: types.mapOf(types.text(), types.scalar),
+      description: 'The parameters of the reusable pipeline that `uses` names.',
+      expressions: true,
+    },
+  },
+  dependsOn: [filesField],
+  draft(fields, problems, { pipeline, files }): Included {
+    const part = checkPart(fields, pipeline.parts, problems);
+    return {
+      part,
+      files: part === undefined ? files : { inputs: [], outputs: filesOfPart(part.pipeline) },
+    };
+  },
+  check({ part }, { scope, text, problems }) {
+    if (part !== undefined) checkGiven(part, scope, text, problems);
+  },
+});
 
 /** What may stand beside it; all else is said of each module on its own. */
 const keys: readonly string[] = [
@@ -38,7 +68,11 @@ const keys: readonly string[] = [
 ];
 
 /** @returns undefined for any other module, and where there is nothing to read. */
-export function checkPart(fields: Fields, parts: Parts, problems: Problems): PartDraft | undefined {
+function checkPart(
+  fields: Fields,
+  parts: Surroundings['parts'],
+  problems: Problems,
+): PartDraft | undefined {
   const node = fields.get('uses');
   const file = node?.kind === 'scalar' ? node.value : undefined;
   if (typeof file !== 'string' || !isPart(file)) {
@@ -75,7 +109,7 @@ export function checkPart(fields: Fields, parts: Parts, problems: Problems): Par
 }
 
 /** Outputs of a part that are the files of one of its modules; they are found where that one leaves them. */
-export function filesOfPart({ outputs, modules }: Pipeline): OutputSpec[] {
+function filesOfPart({ outputs, modules }: ReusablePipeline): OutputSpec[] {
   const files = new Map(modules.map((module) => [module.name, module.files.outputs]));
   return Object.entries(outputs).flatMap(([name, value]) => {
     const [reference] = isOneName(value) ? namesOf(value) : [];
@@ -91,7 +125,7 @@ export function filesOfPart({ outputs, modules }: Pipeline): OutputSpec[] {
 function readGiven(
   { key, keySpan, value }: InputEntry,
   fields: Fields,
-  { params }: Pipeline,
+  { params }: ReusablePipeline,
   problems: Problems,
 ): [string, { value: string; span: Span }][] {
   const label = fields.label('with');
@@ -126,5 +160,20 @@ export function faultOf(name: string, spec: ParamSpec, value: string): string | 
   } catch (error) {
     if (isSkeinError(error)) return error.message;
     throw error;
+  }
+}
+
+/** Checks the expressions under `with`. */
+function checkGiven(part: PartDraft, scope: Scope, text: string, problems: Problems): void {
+  for (const [name, { value, span }] of part.given) {
+    const label = `${scope.label}: \`with\`: ${quote(name)}`;
+    const isFiles = isFileType(part.pipeline.params[name]!.type) && isOneName(value);
+    const passed: Partial<Scope> = isFiles
+      ? {
+          files: new Set(),
+          params: new Map(Array.from(scope.params.keys(), (each) => [each, 'string'])),
+        }
+      : {};
+    checkTemplate(value, span, text, { ...scope, env: new Set(), ...passed, label }, problems);
   }
 }

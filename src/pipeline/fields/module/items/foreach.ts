@@ -1,7 +1,10 @@
 /** Reads `foreach`, `fail-fast` and `max-parallel` of a module: a list in the file, one made of parameters, or what a needed module left. */
 import { FunctionCall } from '@actions/expressions/ast';
 import { FOREACH_ITEMS_MAX, PARALLEL_MAX } from '../../../../core/cell/spec/limits.ts';
+import type { Matrix } from '../../../../core/lib/matrix.ts';
 import { notedList, notedMap, notedNumber, type Noted } from '../../../../core/lib/written.ts';
+import type { Json } from '../../../../records/json.ts';
+import type { Rename } from '../../../expressions/renaming.ts';
 import {
   ExpressionProblem,
   hasExpression,
@@ -10,25 +13,77 @@ import {
   parseTemplate,
   referencesOf,
 } from '../../../expressions/syntax.ts';
-import { describe, isReserved, type Fields } from '../../../text/map-reader.ts';
+import { isFileType } from '../../../params/given-files.ts';
+import type { ParamSpecs } from '../../../params/spec.ts';
 import type { InputNode } from '../../../text/input.ts';
-import type { Pipeline, PipelineForeach, PipelineModule } from '../../../model.ts';
-import { isFileType } from '../../../files/param-files.ts';
+import { describe, isReserved, type Fields } from '../../../text/map-reader.ts';
 import { didYouMean, quote, type Problems, type Span } from '../../../text/problems.ts';
 import { suggest } from '../../../text/suggest.ts';
+import type { MatrixScope } from '../../references.ts';
+import type { Keys } from '../../value-types.ts';
+import * as types from '../../value-types.ts';
+import { kindOfAction, type PipelineAction } from '../action/action.ts';
+import type { PipelineFiles } from '../files.ts';
 
 const FORM =
   '${{ needs.MODULE.outputs.NAME }}, ${{ params.NAME }}, ${{ fromJSON(params.NAME) }}, or a list';
 
+/** The list of a module that runs once for each item. */
+export interface PipelineForeach {
+  readonly source:
+    /** An output of a dependency: either files, or a value that is a list. */
+    | { readonly type: 'need'; readonly module: string; readonly output: string }
+    | {
+        readonly type: 'list';
+        readonly values: readonly Json[];
+        /** The values with numbers as written, if JavaScript would print any of them differently. */
+        readonly written?: readonly Json[];
+      }
+    /** An expression over parameters, without `${{ }}`. It is evaluated at submission. */
+    | { readonly type: 'expression'; readonly text: string }
+    /** A matrix that depends on parameters. Its combinations are computed at submission. */
+    | { readonly type: 'matrix'; readonly matrix: Matrix };
+  /** Whether `need` or `expression` gives a whole matrix, whose combinations are the items. */
+  readonly isMatrix?: boolean;
+  /** `requires` as written if it contains expressions, or null if it is the same for all items. */
+  readonly requires: InputNode | null;
+  readonly failFast: boolean;
+  /** The number of items that may run at once, or 0 for no limit. */
+  readonly parallelMax: number;
+}
+
 export interface ForeachDraft {
   readonly foreach: PipelineForeach;
   readonly span: Span;
-  /** Set when it was written as a matrix. */
-  readonly matrix?: {
-    /** Of its lists; undefined when only a run tells. */
-    readonly names: ReadonlySet<string> | undefined;
-    /** The list whose values are the items themselves. */
-    readonly alone?: string;
+  /** Set if the list was written as a matrix. */
+  readonly matrix?: MatrixScope;
+}
+
+/** These keys appear both next to `foreach` and inside `strategy`. */
+export const itemKeys: Keys<'fail-fast' | 'max-parallel'> = {
+  'fail-fast': {
+    type: types.anyOf(types.boolean, types.expression),
+    description:
+      'Cancels the remaining items when one item fails its last attempt. An expression may use `params`.',
+    default: '`true`',
+    expressions: true,
+  },
+  'max-parallel': {
+    type: types.anyOf(types.integer(1, PARALLEL_MAX), types.expression),
+    description: 'The maximum number of items that run at once. An expression may use `params`.',
+    default: 'no limit',
+    expressions: true,
+  },
+};
+
+/**
+ * Renames `matrix.NAME` to `item.NAME`.
+ * @param alone The list whose values are the items themselves. Its name becomes `item`.
+ */
+export function matrixAsItem(alone?: string): Rename {
+  return (context, [name]) => {
+    if (context !== 'matrix') return undefined;
+    return { text: 'item', parts: alone !== undefined && name === alone ? 1 : 0 };
   };
 }
 
@@ -192,7 +247,7 @@ function checkFiles(
       `parameter ${quote(name)} is files`,
       `write ${quote(`\${{ params.${name} }}`)}: each file is an item`,
     );
-  else if (action.type === 'call')
+  else if (!kindOfAction(action).hasFiles)
     add('registered functions take no files', 'use `run`, or `uses: ./file.ts#name`');
 }
 
@@ -210,7 +265,12 @@ export function fileParam(text: string): string | undefined {
   return reference.path[0];
 }
 
-type Listed = Pick<PipelineModule, 'name' | 'needs' | 'files' | 'action'>;
+interface Listed {
+  readonly name: string;
+  readonly needs: readonly string[];
+  readonly files: PipelineFiles;
+  readonly action: PipelineAction;
+}
 
 export interface ForeachOfModule {
   readonly module: Listed;
@@ -220,7 +280,7 @@ export interface ForeachOfModule {
 /** What only all modules together can tell: that what `foreach` names is there. */
 export function checkForeachSources(
   modules: readonly ForeachOfModule[],
-  params: Pipeline['params'],
+  params: ParamSpecs,
   problems: Problems,
 ): void {
   const byName = new Map(modules.map(({ module }) => [module.name, module]));
@@ -263,7 +323,7 @@ function checkNeed(
       `add it: needs: [${[...module.needs, name].slice(-5).join(', ')}]`,
     );
   const files = source.files.outputs.some((declared) => declared.name === output);
-  if (files && module.action.type === 'call')
+  if (files && !kindOfAction(module.action).hasFiles)
     add(
       'goes over files, which registered functions do not take',
       'use `run`, or `uses: ./file.ts#name`',

@@ -1,14 +1,7 @@
 /** `requires` that differs between the items of a `foreach` or a matrix: `os: ${{ matrix.os }}`. */
 import type { Json, Requires } from '../../../../core/cell/spec/types.ts';
 import type { Noted } from '../../../../core/lib/written.ts';
-import type { ForeachDraft } from './foreach.ts';
-import { checkRequires } from '../requires.ts';
-import { ExpressionProblem, hasExpression } from '../../../expressions/syntax.ts';
 import { evaluateOverParams } from '../../../expressions/expressions.ts';
-import { Fields } from '../../../text/map-reader.ts';
-import { readValue, type InputNode } from '../../../text/input.ts';
-import { DEFAULT_REQUIRES } from '../../../model.ts';
-import { NOWHERE, Problems, quote, type Span } from '../../../text/problems.ts';
 import {
   asExpression,
   namesIn,
@@ -16,7 +9,12 @@ import {
   renamedTemplate,
   type Rename,
 } from '../../../expressions/renaming.ts';
-import { matrixAsItem } from '../../../reusable/rewrite-module.ts';
+import { ExpressionProblem, hasExpression } from '../../../expressions/syntax.ts';
+import { readValue, type InputNode } from '../../../text/input.ts';
+import { Fields } from '../../../text/map-reader.ts';
+import { NOWHERE, Problems, quote, type Span } from '../../../text/problems.ts';
+import { checkRequires, DEFAULT_REQUIRES } from '../requirements.ts';
+import { matrixAsItem, type ForeachDraft } from './foreach.ts';
 
 /** Notes what is written where it depends on the item, and checks it for the items that are known. */
 export function withRequires(

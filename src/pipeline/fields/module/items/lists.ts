@@ -2,31 +2,23 @@
 import type { ForeachSource } from '../../../../core/cell/spec/foreach-spec.ts';
 import { FOREACH_ITEMS_MAX } from '../../../../core/cell/spec/limits.ts';
 import type { Json } from '../../../../core/cell/spec/types.ts';
-import { notedList, type Noted } from '../../../../core/lib/written.ts';
-import { SkeinError } from '../../../../errors.ts';
-import { ENTRIES_PER_RECORD_MAX, NAME_LENGTH_MAX } from '../../../../records/limits.ts';
-import { fileParam } from './foreach.ts';
-import { strayExclude } from '../../../check/warnings.ts';
-import { evaluateOverParams } from '../../../expressions/expressions.ts';
 import {
   combinationsOf,
   combinationsOfValue,
   MatrixProblem,
   type Matrix,
 } from '../../../../core/lib/matrix.ts';
-import type { Params, Pipeline, PipelineForeach } from '../../../model.ts';
-import { isFileType } from '../../../files/param-files.ts';
-import { quote } from '../../../text/problems.ts';
+import { notedList, type Noted } from '../../../../core/lib/written.ts';
+import { SkeinError } from '../../../../errors.ts';
+import { ENTRIES_PER_RECORD_MAX, NAME_LENGTH_MAX } from '../../../../records/limits.ts';
+import { evaluateOverParams } from '../../../expressions/expressions.ts';
+import { isFileType } from '../../../params/given-files.ts';
 import { readsAny } from '../../../params/placeholders.ts';
+import type { GivenParams, Params, ParamSpecs } from '../../../params/spec.ts';
+import { didYouMean, quote } from '../../../text/problems.ts';
+import { suggest } from '../../../text/suggest.ts';
 import { chargeMatrix } from '../../../work-limit.ts';
-
-export interface GivenParams {
-  readonly params: Params;
-  /** Of these nobody gave any value: others stand for them. */
-  readonly standIns: Params;
-  /** Hears of what they make that is valid and hardly meant. */
-  readonly onDoubt?: ((doubt: string) => void) | undefined;
-}
+import { fileParam, type PipelineForeach } from './foreach.ts';
 
 /** @param matrix or the expression that gives all of it. @throws SkeinError PARAM_INVALID */
 export function combinations(
@@ -72,6 +64,16 @@ function readsStandIns(matrix: Matrix | string, standIns: Params): boolean {
   return texts.some((text) => typeof text === 'string' && readsAny(text, standIns));
 }
 
+/** Returns the warning for a key under `exclude` that is not among the `names` of the matrix's lists. */
+export function strayExclude(key: string, names: readonly string[]): string {
+  const allowed =
+    names.length === 0
+      ? 'it has no lists, and what `include` adds is never excluded'
+      : `allowed: ${names.join(', ')}`;
+  const near = didYouMean(suggest(key, names));
+  return `\`exclude\` names ${quote(key)}, which is no list of the matrix, so this entry excludes nothing; ${allowed}${near === undefined ? '' : `; ${near}`}`;
+}
+
 /** Of a matrix whose combinations could be made. An `exclude` that stands in the file was looked at there. */
 function strayExcludes(matrix: Matrix | string, parsed: (text: string) => Noted): string[] {
   const told = (names: readonly string[], exclude: Json = []): string[] =>
@@ -106,7 +108,7 @@ export function withFields(source: ForeachSource): ForeachSource {
 export function sourceOfParams(
   module: string,
   text: string,
-  specs: Pipeline['params'],
+  specs: ParamSpecs,
   { params, standIns }: GivenParams,
 ): ForeachSource {
   const param = fileParam(text);

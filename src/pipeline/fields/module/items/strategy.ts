@@ -1,23 +1,43 @@
 /** Reads `strategy` of a module: once for each combination of a matrix, in the words of GitHub Actions. */
 import { FOREACH_ITEMS_MAX, PARALLEL_MAX } from '../../../../core/cell/spec/limits.ts';
-import { notedList, type Noted } from '../../../../core/lib/written.ts';
-import { expressionSource, notedOf, type ForeachDraft } from './foreach.ts';
-import { strayExclude } from '../../../check/warnings.ts';
-import { ExpressionProblem, onlyExpression } from '../../../expressions/syntax.ts';
-import { describe, Fields, isReserved } from '../../../text/map-reader.ts';
-import type { InputEntry, InputNode } from '../../../text/input.ts';
-import { strategyKeys } from '../../keys.ts';
 import {
   combinationsOf,
   MatrixProblem,
   type Matrix,
   type MatrixList,
 } from '../../../../core/lib/matrix.ts';
-import type { PipelineForeach } from '../../../model.ts';
+import { notedList, type Noted } from '../../../../core/lib/written.ts';
+import { ExpressionProblem, onlyExpression } from '../../../expressions/syntax.ts';
+import type { InputEntry, InputNode } from '../../../text/input.ts';
+import { describe, Fields, isReserved } from '../../../text/map-reader.ts';
 import { quote, type Problems } from '../../../text/problems.ts';
 import { chargeMatrix } from '../../../work-limit.ts';
+import * as types from '../../value-types.ts';
+import {
+  expressionSource,
+  itemKeys,
+  notedOf,
+  type ForeachDraft,
+  type PipelineForeach,
+} from './foreach.ts';
+import { strayExclude } from './lists.ts';
 
 const FORM = 'a list, or one expression that gives one, such as ${{ fromJSON(params.NAME) }}';
+
+export const strategyType = types.map({
+  matrix: {
+    type: types.anyOf(
+      types.mapOf(types.text(), types.anyOf(types.expression, types.list(types.anything))),
+      types.expression,
+    ),
+    description:
+      'A map from names to lists of values, with optional `include` and `exclude` lists as in GitHub Actions. An expression can supply one list or the whole matrix.',
+    required: true,
+    expressions: true,
+  },
+  ...itemKeys,
+});
+const strategyKeys = types.keyNames(strategyType);
 
 export function checkStrategy(fields: Fields, problems: Problems): ForeachDraft | undefined {
   const map = fields.map('strategy');

@@ -1,0 +1,298 @@
+/** Reads what a module runs: a command, a function in a file, or a registered function. */
+import type { ModuleAction } from '../../../../core/cell/spec/types.ts';
+import { unreachable } from '../../../../core/lib/assert.ts';
+import { actionKinds, type ActionKind } from '../../../../records/actions.ts';
+import type { Json } from '../../../../records/json.ts';
+import { renamedTemplate } from '../../../expressions/renaming.ts';
+import { COMMAND_BYTES_MAX, NAME_LENGTH_MAX } from '../../../limits.ts';
+import { bytesOf, type Fields } from '../../../text/map-reader.ts';
+import { quote, type Problems, type Span } from '../../../text/problems.ts';
+import { checkTemplate } from '../../references.ts';
+import * as types from '../../value-types.ts';
+import { defineField, type CompileContext } from '../field.ts';
+import { checkCommand } from './check-command.ts';
+import { compileCommand } from './command.ts';
+import type { RunAction } from './run-action.ts';
+import { checkServices, servicesKey, servicesToJson, type Service } from './services.ts';
+import { checkRunSettings, runKeys, runSettingKeys, type RunSettings } from './shell.ts';
+
+interface UsesAction {
+  readonly type: 'uses';
+  /** The path, relative to the directory of the pipeline file. */
+  readonly file: string;
+  readonly export: string;
+}
+
+export type PipelineAction =
+  | RunAction
+  | UsesAction
+  | { readonly type: 'call'; readonly function: string };
+
+interface Action {
+  readonly action: PipelineAction;
+}
+
+interface ActionDraft extends Action {
+  /** The position of the value of `run`, `uses` or `call`. */
+  readonly actionSpan: Span;
+}
+
+export const actionField = defineField({
+  keys: {
+    run: {
+      type: types.nonEmptyText(COMMAND_BYTES_MAX),
+      description:
+        'The shell command to run. Each expression is passed as an environment variable, so its value is never run as code. A module has exactly one of `run`, `uses` and `call`.',
+      expressions: true,
+    },
+    ...runSettingKeys,
+    services: servicesKey,
+    uses: {
+      type: types.matching(/^(\.\.?\/|fn:)/),
+      description:
+        'A TypeScript function (`./file.ts#function`), a reusable pipeline (`./other.yaml`) or a registered function (`fn:NAME`). Paths are relative to the pipeline file.',
+    },
+  },
+  draft: (fields, problems, { keySpan, pipeline }): ActionDraft =>
+    checkAction(fields, keySpan, pipeline.run, problems),
+  read: (_fields, _problems, { action }): Action => ({ action }),
+  check({ action, actionSpan }, { scope, text, problems }) {
+    const command = commandOf(action);
+    if (command === undefined) return;
+    const check = (template: string, key: string): void =>
+      checkTemplate(
+        template,
+        actionSpan,
+        text,
+        { ...scope, label: `${scope.label}: ${key}` },
+        problems,
+      );
+    check(command.command, '`run`');
+    checkCommand(command, actionSpan, text, `${scope.label}: \`run\``, problems);
+    for (const { name, run, ready } of command.services ?? [])
+      for (const each of [run, ready]) check(each, `\`services\`: ${quote(name)}`);
+    if (command.folder !== undefined) check(command.folder, '`working-directory`');
+  },
+  rewrite({ action }, rename) {
+    const command = commandOf(action);
+    if (command === undefined) return {};
+    const { services, folder } = command;
+    const renamedService = (service: Service): Service => ({
+      ...service,
+      run: renamedTemplate(service.run, rename),
+      ready: renamedTemplate(service.ready, rename),
+    });
+    return {
+      action: {
+        ...command,
+        command: renamedTemplate(command.command, rename),
+        ...(services === undefined ? {} : { services: services.map(renamedService) }),
+        ...(folder === undefined ? {} : { folder: renamedTemplate(folder, rename) }),
+      },
+    };
+  },
+  templates({ action }) {
+    const { command = '', folder = '', services = [] } = commandOf(action) ?? {};
+    return [command, folder, ...services.flatMap(({ run, ready }) => [run, ready])];
+  },
+  compile: ({ action }, { bundles }) => compileAction(action, bundles),
+  toJson: ({ action }) => actionToJson(action),
+});
+
+/** `actionField` reads this key. It is declared separately so that key lists show it after `with`. */
+export const callField = defineField({
+  keys: {
+    call: {
+      type: types.nonEmptyText(NAME_LENGTH_MAX),
+      description:
+        "The name of a function that an embedding program has registered with `createNode({ modules })`. It runs in the node's own process.",
+    },
+  },
+});
+
+const kinds = {
+  run: actionKinds.run,
+  uses: actionKinds.bundle,
+  call: actionKinds.registered,
+} satisfies Record<PipelineAction['type'], unknown>;
+
+/** Returns the properties of the kind of action that this one is compiled to. */
+export function kindOfAction(
+  action: PipelineAction,
+): Pick<ActionKind, 'killable' | 'hasFiles' | 'cacheable'> {
+  return kinds[action.type];
+}
+
+/** Returns the action if it is a shell command. */
+export function commandOf(action: PipelineAction): RunAction | undefined {
+  return action.type === 'run' ? action : undefined;
+}
+
+/** Returns the action if its code is in a file next to the pipeline. */
+export function fileActionOf(action: PipelineAction): UsesAction | undefined {
+  return action.type === 'uses' ? action : undefined;
+}
+
+/** Whether a value of `uses` names a reusable pipeline. */
+export function isPart(text: string): boolean {
+  return /^\.\.?\/.*\.(?:ya?ml|json)$/.test(text);
+}
+
+const functionPattern = /^[A-Za-z_$][A-Za-z0-9_$.:/-]*$/;
+
+const exportPattern = /^[A-Za-z_$][A-Za-z0-9_$]*$/;
+
+const NO_ACTION: PipelineAction = { type: 'run', command: 'true' };
+
+function checkAction(
+  fields: Fields,
+  keySpan: Span,
+  settings: RunSettings,
+  problems: Problems,
+): ActionDraft {
+  const where = fields.where;
+  const given = ['run', 'uses', 'call'].filter((key) => fields.get(key) !== undefined);
+  const [key, second] = given;
+  if (key === undefined) {
+    problems.add(keySpan, `${where} does nothing`, { allowed: '`run`, `uses` or `call`' });
+    return { action: NO_ACTION, actionSpan: keySpan };
+  }
+  if (second !== undefined)
+    problems.add(fields.keySpan(second), `${where} has both ${quote(key)} and ${quote(second)}`, {
+      allowed: 'one of `run`, `uses` and `call`',
+    });
+  const actionSpan = fields.get(key)?.span ?? keySpan;
+  const text = fields.text(key);
+  if (text === undefined) return { action: NO_ACTION, actionSpan };
+  const own = checkRunSettings(fields);
+  const services = checkServices(fields, problems);
+  for (const each of key === 'run' ? [] : runKeys)
+    if (fields.get(each) !== undefined)
+      problems.add(
+        fields.keySpan(each),
+        `${fields.label(each)} belongs to \`run\`, which this module does not have`,
+      );
+  const action =
+    key === 'run'
+      ? runAction(text, { ...settings, ...own }, services, fields)
+      : key === 'uses'
+        ? usesAction(text, fields)
+        : callAction(text, key, fields);
+  return { action: action ?? NO_ACTION, actionSpan };
+}
+
+function runAction(
+  command: string,
+  { shell = '', folder }: RunSettings,
+  services: readonly Service[],
+  fields: Fields,
+): PipelineAction | undefined {
+  const node = fields.get('run');
+  if (node === undefined) return undefined;
+  if (command.trim() === '')
+    return fields.wrong(node, 'run', 'is empty', { allowed: 'a shell command' });
+  if (command.includes('\0') || !command.isWellFormed())
+    return fields.wrong(node, 'run', 'holds a NUL character or half of a surrogate pair');
+  const bytes = bytesOf(command);
+  if (bytes > COMMAND_BYTES_MAX)
+    return fields.wrong(node, 'run', `is ${bytes} bytes`, {
+      allowed: `at most ${COMMAND_BYTES_MAX} bytes`,
+      hint: 'put it into a script file',
+    });
+  return {
+    type: 'run',
+    command: withPlainLineEnds(command),
+    ...(shell === '' ? {} : { shell }),
+    ...(folder === undefined ? {} : { folder }),
+    ...(services.length === 0 ? {} : { services }),
+  };
+}
+
+/** Removes the `\r` of Windows line endings, which the shell would treat as part of the last word. */
+function withPlainLineEnds(command: string): string {
+  if (!command.includes('\r')) return command;
+  // Inside quotes they may be intended, as in `printf 'GET / HTTP/1.0\r\n'`.
+  const outside = command.replaceAll(/'[^']*'|"[^"\\]*(?:\\[^][^"\\]*)*"|\\[^\r]/g, '');
+  return /\r(?:\n|$)/.test(outside) ? command.replaceAll(/\r(?=\n|$)/g, '') : command;
+}
+
+function usesAction(text: string, fields: Fields): PipelineAction | undefined {
+  const node = fields.get('uses');
+  if (node === undefined) return undefined;
+  if (text.startsWith('fn:')) return callAction(text.slice(3), 'uses', fields);
+  const allowed =
+    './file.ts#function, fn:NAME for a registered function, or ./other.yaml for its modules';
+  // The modules of the reusable pipeline replace this one later.
+  if (isPart(text)) return { type: 'uses', file: text, export: 'default' };
+  if (/^\.\.?\//.test(text)) {
+    const [file = '', exported = 'default', ...rest] = text.split('#');
+    const ok = rest.length === 0 && exportPattern.test(exported) && !file.includes('\0');
+    return ok
+      ? { type: 'uses', file, export: exported }
+      : fields.wrong(node, 'uses', 'does not name a function', { allowed });
+  }
+  if (text.startsWith('std/'))
+    return fields.wrong(
+      node,
+      'uses',
+      'names a library module; these are not available in this version',
+      { allowed },
+    );
+  const hint = /\.[cm]?[jt]s(#|$)/.test(text)
+    ? `did you mean ${quote(`./${text.replace(/^\/+/, '')}`)}?`
+    : undefined;
+  return fields.wrong(node, 'uses', 'is no relative path', { allowed, hint });
+}
+
+function callAction(name: string, key: string, fields: Fields): PipelineAction | undefined {
+  const node = fields.get(key);
+  if (functionPattern.test(name) && name.length <= NAME_LENGTH_MAX)
+    return { type: 'call', function: name };
+  return (
+    node &&
+    fields.wrong(node, key, 'does not name a registered function', {
+      allowed: 'letters, digits and _ $ . : / -',
+    })
+  );
+}
+
+function compileAction(
+  action: PipelineAction,
+  bundles: CompileContext['bundles'],
+): { action: ModuleAction; env: Readonly<Record<string, string>> } {
+  switch (action.type) {
+    case 'run': {
+      const { command, env } = compileCommand(action);
+      return { action: { type: 'run', command }, env };
+    }
+    case 'call':
+      return { action: { type: 'registered', function: action.function }, env: {} };
+    case 'uses': {
+      const bundle = bundles.get(action.file)?.name ?? '';
+      return {
+        action: { type: 'bundle', bundle, export: action.export, sourceName: action.file },
+        env: {},
+      };
+    }
+    default:
+      return unreachable(action);
+  }
+}
+
+function actionToJson(action: PipelineAction): Readonly<Record<string, Json>> {
+  switch (action.type) {
+    case 'run':
+      return {
+        run: action.command,
+        ...(action.shell === undefined ? {} : { shell: action.shell }),
+        ...(action.folder === undefined ? {} : { 'working-directory': action.folder }),
+        ...(action.services === undefined ? {} : { services: servicesToJson(action.services) }),
+      };
+    case 'uses':
+      return { uses: `${action.file}#${action.export}` };
+    case 'call':
+      return { call: action.function };
+    default:
+      return unreachable(action);
+  }
+}

@@ -1,0 +1,21 @@
+import * as types from '../value-types.ts';
+import { defineField } from './field.ts';
+
+interface Effectful {
+  /** Whether the module has side effects, and so must never run on two nodes at once. */
+  readonly effectful: boolean;
+}
+
+export const effectfulField = defineField({
+  keys: {
+    effectful: {
+      type: types.boolean,
+      description:
+        'Marks a module with side effects, such as a deployment. It never runs on two nodes at once, even during a partition.',
+      default: '`false`',
+    },
+  },
+  read: (fields): Effectful => ({ effectful: fields.flag('effectful') ?? false }),
+  compile: ({ effectful }) => ({ effectful }),
+  toJson: ({ effectful }) => ({ effectful }),
+});

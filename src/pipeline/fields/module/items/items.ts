@@ -1,0 +1,186 @@
+/** The keys that run a module once for each item of a list: `foreach` and `strategy`. */
+import type { ForeachSource } from '../../../../core/cell/spec/foreach-spec.ts';
+import { FOREACH_ITEMS_MAX } from '../../../../core/cell/spec/limits.ts';
+import type { ModuleSpec } from '../../../../core/cell/spec/types.ts';
+import { unreachable } from '../../../../core/lib/assert.ts';
+import type { Matrix, MatrixList } from '../../../../core/lib/matrix.ts';
+import { rawNumber } from '../../../../core/lib/written.ts';
+import type { Json } from '../../../../records/json.ts';
+import { literal } from '../../../expressions/renaming.ts';
+import type { InputNode } from '../../../text/input.ts';
+import * as types from '../../value-types.ts';
+import { defineField, type CompileContext } from '../field.ts';
+import { checkForeach, itemKeys, type ForeachDraft, type PipelineForeach } from './foreach.ts';
+import { requiresOfItems, withRequires } from './item-requires.ts';
+import { combinations, isStoodFor, sourceOfParams, withFields } from './lists.ts';
+import { checkStrategy, strategyType } from './strategy.ts';
+
+interface Items {
+  /** The list of items, or null if the module runs once. */
+  readonly foreach: PipelineForeach | null;
+}
+
+interface ItemsDraft {
+  readonly foreach: ForeachDraft | undefined;
+  /** Also true for an invalid list, so that uses of `item` are not reported as further problems. */
+  readonly hasItems: boolean;
+}
+
+export const itemsField = defineField({
+  keys: {
+    foreach: {
+      type: types.anyOf(
+        types.expression,
+        types.list(types.anything, { maxItems: FOREACH_ITEMS_MAX }),
+      ),
+      description:
+        'Runs the module once for each item, available as `${{ item }}`. The items come from a list, from `${{ needs.MODULE.outputs.NAME }}` (files or a list), or from an expression over `params`.',
+      expressions: true,
+    },
+    strategy: {
+      type: strategyType,
+      description:
+        'Runs the module once for each combination of a matrix, whose values are available as `${{ matrix.NAME }}`. It cannot be combined with `foreach`.',
+    },
+    ...itemKeys,
+  },
+  draft: (fields, problems): ItemsDraft => ({
+    foreach: withRequires(
+      checkStrategy(fields, problems) ?? checkForeach(fields, problems),
+      fields,
+      problems,
+    ),
+    hasItems: fields.get('foreach') !== undefined || fields.get('strategy') !== undefined,
+  }),
+  read: (_fields, _problems, { foreach }): Items => ({ foreach: foreach?.foreach ?? null }),
+  compile: ({ name, foreach }, context) =>
+    foreach === null ? {} : compileForeach(name, foreach, context),
+  toJson: ({ foreach }) => (foreach === null ? {} : foreachToJson(foreach)),
+});
+
+function compileForeach(
+  name: string,
+  foreach: PipelineForeach,
+  context: CompileContext,
+): Partial<Pick<ModuleSpec, 'foreach' | 'requires'>> {
+  const { failFast, parallelMax, requires: written } = foreach;
+  const source = withFields(foreachSource(name, foreach, context));
+  // A placeholder item has no fields from which `requires` could be evaluated.
+  if (written === null || source.type !== 'list' || isStoodFor(foreach, context.standIns))
+    return { foreach: { source, failFast, parallelMax } };
+  const items = source.values.map((value, at) => ({
+    value,
+    written: source.written?.[at] ?? value,
+  }));
+  const requires = requiresOfItems(name, written, items, context.params, context.file);
+  // Until the items are created, the module shows the requirements of its first item.
+  const [first] = requires;
+  return {
+    foreach: { source: { ...source, requires }, failFast, parallelMax },
+    ...(first === undefined ? {} : { requires: first }),
+  };
+}
+
+function foreachSource(
+  name: string,
+  { source, isMatrix = false }: PipelineForeach,
+  context: CompileContext,
+): ForeachSource {
+  switch (source.type) {
+    case 'list':
+      return source;
+    case 'expression':
+      return isMatrix
+        ? { type: 'list', ...combinations(name, source.text, context) }
+        : withNames(
+            sourceOfParams(name, source.text, context.paramSpecs, context),
+            context.fileNames,
+          );
+    case 'matrix':
+      return { type: 'list', ...combinations(name, source.matrix, context) };
+    case 'need': {
+      const { output } = source;
+      const module = context.positions.get(source.module)!;
+      return context.isArtifact(module, output)
+        ? { type: 'files', module, output }
+        : { type: 'value', module, output, noted: true, ...(isMatrix ? { matrix: true } : {}) };
+    }
+    default:
+      return unreachable(source);
+  }
+}
+
+function withNames(source: ForeachSource, named: ReadonlyMap<string, string>): ForeachSource {
+  const names = source.type === 'param' ? named.get(source.param) : undefined;
+  return source.type !== 'param' || names === undefined ? source : { ...source, names };
+}
+
+function foreachToJson({
+  source,
+  isMatrix = false,
+  requires,
+  failFast,
+  parallelMax,
+}: PipelineForeach): Readonly<Record<string, Json>> {
+  const limits = {
+    'fail-fast': failFast,
+    ...(parallelMax === 0 ? {} : { 'max-parallel': parallelMax }),
+  };
+  const ofItems = requires === null ? {} : { requires: inputToJson(requires) };
+  const rest = { ...limits, ...ofItems };
+  const over = (text: string): Readonly<Record<string, Json>> =>
+    isMatrix
+      ? { strategy: { matrix: `\${{ ${text} }}`, ...limits }, ...ofItems }
+      : { foreach: `\${{ ${text} }}`, ...rest };
+  switch (source.type) {
+    case 'list':
+      return { foreach: withRawNumbers(source.values, source.written ?? source.values), ...rest };
+    case 'expression':
+      return over(source.text);
+    case 'matrix':
+      return { strategy: { matrix: matrixToJson(source.matrix), ...limits }, ...ofItems };
+    case 'need':
+      return over(`needs[${literal(source.module)}].outputs.${source.output}`);
+    default:
+      return unreachable(source);
+  }
+}
+
+function matrixToJson({ dimensions, include, exclude }: Matrix): Json {
+  const listToJson = (list: MatrixList): Json =>
+    typeof list === 'string'
+      ? `\${{ ${list} }}`
+      : list.map(({ value, written = value }) => withRawNumbers(value, written));
+  return {
+    ...Object.fromEntries(dimensions.map(([name, list]) => [name, listToJson(list)])),
+    ...(include.length === 0 ? {} : { include: listToJson(include) }),
+    ...(exclude.length === 0 ? {} : { exclude: listToJson(exclude) }),
+  };
+}
+
+function inputToJson(node: InputNode): Json {
+  switch (node.kind) {
+    case 'map':
+      return Object.fromEntries(node.entries.map(({ key, value }) => [key, inputToJson(value)]));
+    case 'list':
+      return node.items.map(inputToJson);
+    case 'scalar':
+      return typeof node.value === 'number' ? (rawNumber(node.source) as Json) : node.value;
+    case 'other':
+      return null;
+    default:
+      return unreachable(node);
+  }
+}
+
+/** Returns the value with its numbers spelled as the user wrote them. */
+function withRawNumbers(value: Json, written: Json): Json {
+  if (typeof value === 'number')
+    return typeof written === 'string' ? (rawNumber(written) as Json) : value;
+  if (typeof value !== 'object' || value === null) return value;
+  const texts = written as Readonly<Record<string, Json>>;
+  const items = Object.entries(value).map(
+    ([key, item]) => [key, withRawNumbers(item, texts[key]!)] as const,
+  );
+  return Array.isArray(value) ? items.map(([, item]) => item) : Object.fromEntries(items);
+}

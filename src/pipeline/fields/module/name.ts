@@ -1,0 +1,46 @@
+import { NAME_LENGTH_MAX } from '../../limits.ts';
+import { isReserved } from '../../text/map-reader.ts';
+import { quote } from '../../text/problems.ts';
+import * as types from '../value-types.ts';
+import { defineField } from './field.ts';
+
+export const nameField = defineField({
+  keys: {
+    name: {
+      type: types.nonEmptyText(NAME_LENGTH_MAX),
+      description: 'The name of the module. It is required when `modules` is a list.',
+      default: 'its key in `modules`',
+    },
+  },
+  read(fields, problems, { module: { name }, keySpan }): { readonly name: string } {
+    const given = fields.text('name');
+    if (given !== undefined && given !== name)
+      problems.add(
+        fields.get('name')?.span ?? keySpan,
+        `${fields.label('name')} differs from the key`,
+        {
+          found: quote(given),
+          hint: `rename the key, or leave \`name\` out`,
+        },
+      );
+    return { name };
+  },
+  compile: ({ name }) => ({ name }),
+  toJson: ({ name }) => ({ name }),
+});
+
+/** Module names also appear in directory names, URLs and Prometheus labels. */
+const namePattern = /^[A-Za-z0-9_@][A-Za-z0-9_@.:+/-]*$/;
+
+/** Matches the item in the name of a copy of a reusable pipeline, as in `deploy (eu)/push`. */
+const itemPattern = / \([^()`\p{Cc}]+\)(?=\/|$)/gu;
+
+export function isModuleName(name: string): boolean {
+  const own = name.replaceAll(itemPattern, '');
+  return (
+    name.length <= NAME_LENGTH_MAX &&
+    namePattern.test(own) &&
+    !own.includes('..') &&
+    !isReserved(name)
+  );
+}

@@ -1,0 +1,62 @@
+/** The fields of a module. Messages and the reference page list the keys in this order. */
+import type { Vocabulary } from '../../text/map-reader.ts';
+import { foreignModuleKeys, laterModuleKeys } from '../keys.ts';
+import { expressionKeysText, keysOf } from '../registry.ts';
+import { actionField, callField } from './action/action.ts';
+import { withField } from './action/with.ts';
+import { cacheField } from './cache.ts';
+import { checkpointField } from './checkpoint.ts';
+import { conditionField, continueOnErrorField } from './condition.ts';
+import { declaredField } from './declared.ts';
+import { deferredField } from './deferred-values.ts';
+import { durationField } from './duration.ts';
+import { effectfulField } from './effectful.ts';
+import { envField } from './env.ts';
+import { filesField, outputsOnFailureField } from './files.ts';
+import { graceField } from './grace.ts';
+import { itemsField } from './items/items.ts';
+import { nameField } from './name.ts';
+import { afterField, needsField, togetherField } from './needs.ts';
+import { hedgeField, policyField } from './policy.ts';
+import { requiresField } from './requires.ts';
+import { retryField } from './retry.ts';
+import { sourceField } from './source.ts';
+import { timeoutField } from './timeout.ts';
+
+export const moduleFields = [
+  nameField,
+  actionField,
+  withField,
+  callField,
+  needsField,
+  afterField,
+  togetherField,
+  requiresField,
+  timeoutField,
+  graceField,
+  retryField,
+  effectfulField,
+  envField,
+  durationField,
+  policyField,
+  hedgeField,
+  cacheField,
+  checkpointField,
+  sourceField,
+  filesField,
+  outputsOnFailureField,
+  conditionField,
+  continueOnErrorField,
+  itemsField,
+  declaredField,
+  deferredField,
+] as const;
+
+export const moduleKeys = keysOf(moduleFields);
+
+export const moduleVocabulary: Vocabulary = {
+  known: Object.keys(moduleKeys),
+  later: laterModuleKeys,
+  foreign: foreignModuleKeys,
+  expressions: `a module accepts expressions only in ${expressionKeysText(moduleKeys)}`,
+};

@@ -1,0 +1,202 @@
+/** Reads the map under `requires`, for a whole module or for one item of its list. */
+import type { Requires } from '../../../core/cell/spec/types.ts';
+import { isVersionRange } from '../../../core/lib/version-range.ts';
+import { CPU_MAX, CPU_MIN, REQUIRES_MAX } from '../../limits.ts';
+import { describe, Fields, isReserved } from '../../text/map-reader.ts';
+import { didYouMean, quote, type Problems } from '../../text/problems.ts';
+import { suggest } from '../../text/suggest.ts';
+import type { ValueType } from '../value-types.ts';
+import * as types from '../value-types.ts';
+
+export const DEFAULT_REQUIRES: Requires = {
+  cpu: 1,
+  memory: 0,
+  labels: [],
+  tools: {},
+  os: [],
+  arch: [],
+};
+
+const osNames = ['linux', 'darwin', 'win32'] as const;
+
+const archNames = [
+  'x64',
+  'arm64',
+  'arm',
+  'ia32',
+  'loong64',
+  'mips',
+  'mipsel',
+  'ppc64',
+  'riscv64',
+  's390x',
+] as const;
+
+const laterRequiresKeys: readonly string[] = ['gpu', 'gpus', 'mount', 'disk'];
+
+/** The reader accepts such a value only if the module has `foreach` or `strategy`. */
+const perItem = types.matching(/\$\{\{.*\}\}/, 'expression');
+
+function platforms(names: readonly string[]): ValueType {
+  return types.anyOf(types.choice(names), types.list(types.choice(names)), perItem);
+}
+
+export const requiresType = types.map({
+  cpu: {
+    type: types.anyOf(types.number({ minimum: CPU_MIN, maximum: CPU_MAX }), perItem),
+    description: 'The number of CPU slots to reserve. Usage is not limited to it.',
+    default: '`1`',
+    expressions: true,
+  },
+  memory: {
+    type: types.anyOf(types.size, perItem),
+    description: 'The memory to reserve, such as `2GiB`. Usage is not limited to it.',
+    expressions: true,
+  },
+  labels: {
+    type: types.strings,
+    description: 'The labels that the node must have, each as `key` or `key=value`.',
+    expressions: true,
+  },
+  tools: {
+    type: types.anyOf(
+      types.strings,
+      types.mapOf(types.text(), types.anyOf(types.text(), types.number(), types.nothing)),
+    ),
+    description:
+      "The programs that must be on the node's `PATH`: a list of names, or a map from name to a version range such as `>=6`.",
+    expressions: true,
+  },
+  os: {
+    type: platforms(osNames),
+    description: 'The operating systems on which the module may run.',
+    default: 'any',
+    expressions: true,
+  },
+  arch: {
+    type: platforms(archNames),
+    description: 'The CPU architectures on which the module may run.',
+    default: 'any',
+    expressions: true,
+  },
+});
+export const requiresKeys = types.keyNames(requiresType);
+
+const osAliases: Readonly<Record<string, string>> = {
+  macos: 'darwin',
+  osx: 'darwin',
+  mac: 'darwin',
+  windows: 'win32',
+  win: 'win32',
+  'ubuntu-latest': 'linux',
+  ubuntu: 'linux',
+};
+const archAliases: Readonly<Record<string, string>> = {
+  amd64: 'x64',
+  x86_64: 'x64',
+  'x86-64': 'x64',
+  aarch64: 'arm64',
+  armv7: 'arm',
+  i386: 'ia32',
+  x86: 'ia32',
+};
+
+export function checkRequires(fields: Fields, problems: Problems): Requires {
+  const node = fields.get('requires');
+  if (node === undefined) return DEFAULT_REQUIRES;
+  if (node.kind === 'list') {
+    fields.wrong(
+      node,
+      'requires',
+      'must be a map; several variants are not available in this version',
+      { allowed: requiresKeys.join(', ') },
+    );
+    return DEFAULT_REQUIRES;
+  }
+  if (node.kind !== 'map') {
+    fields.wrong(node, 'requires', 'must be a map', { allowed: requiresKeys.join(', ') });
+    return DEFAULT_REQUIRES;
+  }
+  const requires = new Fields(
+    node,
+    fields.label('requires'),
+    { known: requiresKeys, later: laterRequiresKeys },
+    problems,
+  );
+  return {
+    cpu: requires.number('cpu', { min: CPU_MIN, max: CPU_MAX }) ?? DEFAULT_REQUIRES.cpu,
+    memory: requires.size('memory') ?? DEFAULT_REQUIRES.memory,
+    labels: checkLabels(requires, problems),
+    tools: checkTools(requires, problems),
+    os: checkOneOf(requires, 'os', osNames, osAliases, problems),
+    arch: checkOneOf(requires, 'arch', archNames, archAliases, problems),
+  };
+}
+
+function checkLabels(fields: Fields, problems: Problems): string[] {
+  const labels = fields.texts('labels', REQUIRES_MAX) ?? [];
+  return labels.flatMap(({ text, span }) => {
+    if (/^[A-Za-z0-9_][A-Za-z0-9_./-]{0,62}(=\P{Cc}{0,63})?$/u.test(text) && !text.includes('${{'))
+      return [text];
+    problems.add(span, `${fields.label('labels')}: ${quote(text)} is no label`, {
+      allowed: 'key, or key=value',
+    });
+    return [];
+  });
+}
+
+const RANGE_LENGTH_MAX = 128;
+const toolPattern = /^[A-Za-z0-9_][A-Za-z0-9_.+-]{0,62}$/;
+/** A map of tool → version range; a list of names, or one name, asks for any version. */
+function checkTools(fields: Fields, problems: Problems): Record<string, string> {
+  const node = fields.get('tools');
+  const tools: Record<string, string> = {};
+  if (node === undefined) return tools;
+  const wanted =
+    node.kind === 'map'
+      ? node.entries.map(({ key, keySpan, value }) => ({ tool: key, span: keySpan, value }))
+      : (fields.texts('tools', REQUIRES_MAX) ?? []).map(({ text, span }) => ({
+          tool: text,
+          span,
+          value: undefined,
+        }));
+  if (wanted.length > REQUIRES_MAX)
+    fields.wrong(node, 'tools', `has ${wanted.length} items`, {
+      allowed: `at most ${REQUIRES_MAX}`,
+    });
+  for (const { tool, span, value } of wanted.slice(0, REQUIRES_MAX)) {
+    const range =
+      value === undefined || (value.kind === 'scalar' && value.value === null)
+        ? '*'
+        : value.kind === 'scalar'
+          ? value.source
+          : '';
+    if (!toolPattern.test(tool) || isReserved(tool))
+      problems.add(span, `${fields.label('tools')}: ${quote(tool)} is no tool name`);
+    else if (isVersionRange(range) && range.length <= RANGE_LENGTH_MAX) tools[tool] = range;
+    else if (value !== undefined)
+      problems.add(value.span, `${fields.label('tools')}: no version range for ${quote(tool)}`, {
+        found: describe(value),
+        allowed: 'such as >=6, 3.12, >=18 <23, or *',
+      });
+  }
+  return tools;
+}
+
+function checkOneOf(
+  fields: Fields,
+  key: string,
+  names: readonly string[],
+  aliases: Readonly<Record<string, string>>,
+  problems: Problems,
+): string[] {
+  const found = fields.texts(key, REQUIRES_MAX) ?? [];
+  return found.flatMap(({ text, span }) => {
+    if (names.includes(text)) return [text];
+    problems.add(span, `${fields.label(key)}: unknown ${key} ${quote(text)}`, {
+      allowed: names.join(', '),
+      hint: didYouMean(suggest(text, names, aliases)),
+    });
+    return [];
+  });
+}

@@ -1,0 +1,51 @@
+import { TIMEOUT_MS_MAX } from '../../limits.ts';
+import type { Fields } from '../../text/map-reader.ts';
+import type { Problems } from '../../text/problems.ts';
+import type { ValueType } from '../value-types.ts';
+import * as types from '../value-types.ts';
+import { defineField } from './field.ts';
+
+export const DEFAULT_TIMEOUT_MS = 30 * 60_000;
+
+interface Timeout {
+  /** The time limit of one attempt, or 0 for no limit. */
+  readonly timeoutMs: number;
+}
+
+const zero: ValueType = { names: ['`0`'], schema: { type: 'number', const: 0 } };
+
+export const timeoutField = defineField({
+  keys: {
+    timeout: {
+      type: types.anyOf(types.duration, zero),
+      description: 'The time limit of one attempt. `0` means no limit.',
+      default: '`30m`',
+    },
+    'timeout-minutes': {
+      type: types.anyOf(types.number({ minimum: 0 }), types.expression),
+      description:
+        'The time limit in minutes, as in GitHub Actions. It cannot be combined with `timeout`. An expression may use `params`.',
+      expressions: true,
+    },
+  },
+  read: (fields, problems): Timeout => ({ timeoutMs: checkTimeout(fields, problems) }),
+  compile: ({ timeoutMs }) => ({ timeoutMs }),
+  toJson: ({ timeoutMs }) => ({ timeout: `${timeoutMs}ms` }),
+});
+
+function checkTimeout(fields: Fields, problems: Problems): number {
+  const minutes = fields.number('timeout-minutes', { min: 0, max: TIMEOUT_MS_MAX / 60_000 });
+  const node = fields.get('timeout');
+  if (node !== undefined && fields.get('timeout-minutes') !== undefined) {
+    problems.add(
+      fields.keySpan('timeout-minutes'),
+      `${fields.label('timeout-minutes')} and \`timeout\` exclude each other`,
+      { hint: 'keep `timeout`' },
+    );
+  }
+  if (node?.kind === 'scalar' && node.value === 0) return 0;
+  return (
+    fields.duration('timeout', { min: 0, max: TIMEOUT_MS_MAX }) ??
+    (minutes === undefined ? DEFAULT_TIMEOUT_MS : Math.round(minutes * 60_000))
+  );
+}

@@ -1,0 +1,37 @@
+import { Fields } from '../../text/map-reader.ts';
+import type { Problems } from '../../text/problems.ts';
+import {
+  checkRunSettings,
+  runKeys,
+  runSettingKeys,
+  type RunSettings,
+} from '../module/action/shell.ts';
+import * as types from '../value-types.ts';
+import { definePipelineField } from './field.ts';
+
+const defaultsType = types.map({
+  run: { type: types.map(runSettingKeys), description: 'The defaults for modules with `run`.' },
+});
+
+/** The model has no `defaults`, because each module's action already includes them. */
+export const defaultsField = definePipelineField({
+  keys: {
+    defaults: {
+      type: defaultsType,
+      description: 'Settings that apply to every module that does not set its own.',
+    },
+  },
+  draft: (fields, problems): { readonly run: RunSettings } => ({
+    run: checkDefaults(fields, problems),
+  }),
+});
+
+function checkDefaults(fields: Fields, problems: Problems): RunSettings {
+  const map = fields.map('defaults');
+  if (map === undefined) return {};
+  const defaults = new Fields(map, '`defaults`', { known: types.keyNames(defaultsType) }, problems);
+  const run = defaults.map('run');
+  return run === undefined
+    ? {}
+    : checkRunSettings(new Fields(run, '`defaults`: `run`', { known: runKeys }, problems));
+}

@@ -1,0 +1,43 @@
+/** The top-level fields of a pipeline. Messages and the reference page list the keys in this order. */
+import type { Vocabulary } from '../../text/map-reader.ts';
+import { foreignPipelineKeys, laterPipelineKeys } from '../keys.ts';
+import { dependenciesFirst, expressionKeysText, keysOf } from '../registry.ts';
+import { concurrencyField } from './concurrency.ts';
+import { defaultsField } from './defaults.ts';
+import { pipelineEnvField } from './env.ts';
+import type { PipelineField } from './field.ts';
+import { modulesField } from './modules.ts';
+import { pipelineNameField } from './name.ts';
+import { outputsField } from './outputs.ts';
+import { paramsField } from './params.ts';
+import { runPolicyField } from './policy.ts';
+import { schemaField } from './schema.ts';
+import { pipelineSourceField } from './source.ts';
+
+export const pipelineFields = [
+  pipelineNameField,
+  paramsField,
+  pipelineEnvField,
+  defaultsField,
+  pipelineSourceField,
+  runPolicyField,
+  concurrencyField,
+  outputsField,
+  modulesField,
+  schemaField,
+] as const;
+
+export const pipelineKeys = keysOf(pipelineFields);
+
+export const pipelineVocabulary: Vocabulary = {
+  known: Object.keys(pipelineKeys),
+  later: laterPipelineKeys,
+  foreign: foreignPipelineKeys,
+  expressions: `the top level accepts expressions only in ${expressionKeysText(pipelineKeys)}`,
+};
+
+/** Problems in `defaults` are listed last, directly before those of the modules. */
+export const pipelineReadOrder = dependenciesFirst<PipelineField>([
+  ...pipelineFields.filter((field) => field !== defaultsField),
+  defaultsField,
+]);

@@ -1,0 +1,76 @@
+/** Reads the top-level `source`: the files next to the pipeline that are sent with a run. */
+import path from 'node:path';
+import { PATTERN_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
+import { SOURCE_PATTERNS_MAX } from '../../limits.ts';
+import type { Fields } from '../../text/map-reader.ts';
+import { quote, type Problems } from '../../text/problems.ts';
+import { pathFault } from '../module/source.ts';
+import * as types from '../value-types.ts';
+import { definePipelineField, type CommonSource } from './field.ts';
+
+const FORM = '. (the folder of the pipeline), a path or a pattern in it, or a list of them';
+
+interface SourcePatterns {
+  /** The paths and patterns as written. The list is empty if the run has no source files. */
+  readonly source: readonly string[];
+}
+
+export const pipelineSourceField = definePipelineField({
+  keys: {
+    source: {
+      type: types.oneOrList(types.text({ maxLength: PATTERN_LENGTH_MAX + 1 }), {
+        maxItems: SOURCE_PATTERNS_MAX,
+      }),
+      description:
+        "The files that are copied into each module's working directory, as paths and patterns relative to the pipeline file. `.` selects its whole directory, and `!PATTERN` excludes files.",
+    },
+  },
+  read(fields, problems, { file: { directory, common } }): SourcePatterns {
+    const own = checkSource(fields, problems);
+    return {
+      source: common === undefined ? own : commonSource(fields, own, directory, common, problems),
+    };
+  },
+  toJson: ({ source }) => (source.length === 0 ? {} : { source }),
+});
+
+function checkSource(fields: Fields, problems: Problems): readonly string[] {
+  const patterns = fields.texts('source', SOURCE_PATTERNS_MAX) ?? [];
+  for (const { text, span } of patterns) {
+    const fault = pathFault(text.replace(/^!/, ''), fields);
+    if (fault !== undefined)
+      problems.add(span, `\`source\` ${fault}`, { found: quote(text), allowed: FORM });
+  }
+  const [first] = patterns;
+  if (first !== undefined && patterns.every(({ text }) => text.startsWith('!')))
+    problems.add(first.span, '`source` only says what stays away', {
+      hint: `put what comes along in front: [., ${JSON.stringify(first.text)}]`,
+    });
+  return patterns.map(({ text }) => text);
+}
+
+/** A reusable pipeline gets the source files of the pipeline that uses it. Its own `source` must match. */
+function commonSource(
+  fields: Fields,
+  own: readonly string[],
+  directory: string | null,
+  common: CommonSource,
+  problems: Problems,
+): readonly string[] {
+  const placed = (from: string | null, patterns: readonly string[]): string =>
+    patterns
+      .map(
+        (each) => (each.startsWith('!') ? '!' : '') + path.join(from ?? '', each.replace(/^!/, '')),
+      )
+      .toSorted()
+      .join('\n');
+  if (own.length > 0 && placed(directory, own) !== placed(common.directory, common.patterns))
+    problems.add(
+      fields.keySpan('source'),
+      '`source` differs from that of the pipeline which uses this one',
+      {
+        hint: 'all modules of a run get the same files: name them in that pipeline, and leave `source` out here',
+      },
+    );
+  return common.patterns;
+}

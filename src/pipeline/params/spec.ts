@@ -1,0 +1,55 @@
+/** The declaration of a pipeline's parameters, and the values that a run gives them. */
+import type { Json } from '../../records/json.ts';
+import { valueFault } from '../text/map-reader.ts';
+
+/** `file` is one file from the submitter's machine. `files` is any number of files with paths. */
+export type ParamType = 'string' | 'integer' | 'number' | 'boolean' | 'file' | 'files';
+export type ParamValue = string | number | boolean;
+export type Params = Readonly<Record<string, Json>>;
+export type ParamSpecs = Readonly<Record<string, ParamSpec>>;
+
+export interface ParamSpec {
+  readonly type: ParamType;
+  readonly description: string;
+  /** Whether a run without this parameter is refused. A required parameter has no default. */
+  readonly required: boolean;
+  /** For file parameters, this is a path or a pattern relative to the pipeline file. */
+  readonly default: ParamValue | null;
+  /** The text of a numeric default that JavaScript would print differently, such as `3.10`. */
+  readonly written?: string;
+  /** The inclusive bounds of an `integer` or a `number`. */
+  readonly min: number | null;
+  readonly max: number | null;
+  /** The allowed values. An empty list allows any value. */
+  readonly enum: readonly ParamValue[];
+}
+
+export interface GivenParams {
+  readonly params: Params;
+  /** Placeholders for required parameters that are missing because the run is only previewed. */
+  readonly standIns: Params;
+  /** Receives warnings about values that are valid but probably a mistake. */
+  readonly onDoubt?: ((doubt: string) => void) | undefined;
+}
+
+/** The parameters of a pipeline at the time when its reusable pipelines are expanded. */
+export interface KnownParams extends GivenParams {
+  /** Parameters whose value is a module's output, and so is unknown until that module has run. */
+  readonly left: Readonly<Record<string, Json>>;
+  /** Whether the defaults are in use before submission. Errors that they cause are ignored. */
+  readonly isOnlySeen: boolean;
+}
+
+/** Returns why a value of the right type is not allowed, as the end of a sentence about it. */
+export function paramFault(
+  value: ParamValue,
+  { min, max, enum: values }: ParamSpec,
+): string | undefined {
+  if (typeof value === 'number') {
+    if (min !== null && value < min) return `must be at least ${min}`;
+    if (max !== null && value > max) return `must be at most ${max}`;
+  }
+  if (values.length > 0 && !values.includes(value))
+    return `must be one of ${values.map(String).join(', ')}`;
+  return typeof value === 'string' ? valueFault(value) : undefined;
+}
