@@ -1,6 +1,6 @@
 /** The fields of a module. Messages and the reference page list the keys in this order. */
 import type { Vocabulary } from '../../text/map-reader.ts';
-import { foreignModuleKeys, laterModuleKeys } from '../keys.ts';
+import { foreignModuleKeys, laterModuleKeys } from '../unsupported-keys.ts';
 import { expressionKeysText, keysOf } from '../registry.ts';
 import { actionField, callField } from './action/action.ts';
 import { withField } from './action/with.ts';
