@@ -232,7 +232,7 @@ test('the command: exit codes 0, 2 and 12, and a text that says what is wrong [f
   assert.deepEqual(check(good), {
     status: 0,
     output:
-      'linearizable: 2 operations (1 with unknown outcome) on 1 runs, 1 configurations looked at\n',
+      'linearizable: 2 operations (1 with unknown outcome) on 1 runs, 1 configurations visited\n',
   });
   const wrong = check(bad);
   assert.equal(wrong.status, 12);
