@@ -56,8 +56,8 @@ const brokenLinkLeases: Drill = {
 };
 
 /**
- * A long log with a low term meets a short log with a high term (row 12 in
- * docs/internals/scenarios.md). C misses entries; the old leader gets C's vote in a new term and
+ * A long log with a low term meets a short log with a high term (as in the scenario
+ * `prevote-deadlock`). C misses entries; the old leader gets C's vote in a new term and
  * dies before any other node learns of that term.
  */
 const prevoteDeadlock: Drill = {
@@ -149,8 +149,8 @@ const handOverToStandby: Drill = {
 };
 
 /**
- * The leader reaches only one follower, without which the others have no quorum (row 14 in
- * docs/internals/scenarios.md).
+ * The leader reaches only one follower, without which the others have no quorum (as in the
+ * scenario `hub-quorum-loss`).
  */
 const hub: Drill = {
   scenery: { nodes: 5 },

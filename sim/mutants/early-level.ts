@@ -8,7 +8,7 @@ import type { Process } from '../kernel/kernel.ts';
 export const levelMutants = [
   {
     name: 'level-raised-early',
-    rule: '§11 levels',
+    rule: 'versions: levels',
     breaks: 'The leader raises the feature level to its own without waiting for the other members.',
   },
 ] as const;

@@ -18,7 +18,7 @@ export interface Mutant {
 export const mutants: readonly Mutant[] = [
   ...raftMutants,
   ...cellMutants,
-  ...policyMutants.filter(({ rule }) => rule !== '§6 hedges'),
+  ...policyMutants.filter(({ rule }) => rule !== 'claims: hedging'),
   ...runtimeMutants,
   ...timingMutants,
   ...answerMutants,

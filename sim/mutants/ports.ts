@@ -43,24 +43,24 @@ export const portMutants = [
   },
   {
     name: 'identity-unsynced',
-    rule: '§1 member',
+    rule: 'raft: identity',
     breaks:
       'A new disk’s ID is used before it is durable, so a power loss turns the voter into an unknown member.',
   },
   {
     name: 'damage-cut',
-    rule: '§1 damage',
+    rule: 'raft: damage',
     breaks:
       'A log that is damaged in the middle is silently truncated, and its member continues without the lost entries.',
   },
   {
     name: 'full-disk-is-broken',
-    rule: '§1 full disk',
+    rule: 'raft: full disk',
     breaks: 'A write to a full disk is treated as a disk failure.',
   },
   {
     name: 'orphans-live',
-    rule: '§4 supervisor',
+    rule: 'leases: fencing',
     breaks:
       'Neither the supervisor nor the next process kills the modules of a node whose process has died.',
   },

@@ -4,17 +4,17 @@ import type { Timing } from '../../src/runtime/init.ts';
 export const timingMutants = [
   {
     name: 'session-never-expires',
-    rule: '§4 sessions',
+    rule: 'leases: sessions',
     breaks: 'The leader never expires a session, so the claims of a dead node are never requeued.',
   },
   {
     name: 'session-expires-early',
-    rule: '§4 sessions',
+    rule: 'leases: sessions',
     breaks: 'The leader expires a session before its worker has fenced itself.',
   },
   {
     name: 'disk-watchdog-off',
-    rule: '§4 disk watchdog',
+    rule: 'leases: disk watchdog',
     breaks:
       'The age of the oldest pending write is not checked, so a leader whose disk hangs stays leader.',
   },

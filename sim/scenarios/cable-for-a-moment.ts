@@ -7,7 +7,6 @@ import type { Scenario } from './scenario.ts';
 
 export const cableForAMoment: Scenario = {
   name: 'cable-for-a-moment',
-  number: 'near',
   tells: 'two partitioned nodes reconnect only briefly; exclusive modules keep waiting',
   proof: {
     argument:

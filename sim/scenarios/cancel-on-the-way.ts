@@ -8,7 +8,6 @@ import { beginToMeet, demandOneCell, twoClusters } from './two-clusters.ts';
 
 export const cancelOnTheWay: Scenario = {
   name: 'cancel-on-the-way',
-  number: 'near',
   tells: 'a cancel that is in flight during a merge does not hit another run',
   proof: { mutants: ['number-outlives-cell'], invariants: ['S44'] },
   scenery: { nodes: 2, absent: 1, slots: 1, takeover: 'two' },

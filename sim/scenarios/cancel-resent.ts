@@ -8,7 +8,6 @@ import type { Scenario } from './scenario.ts';
 
 export const cancelResent: Scenario = {
   name: 'cancel-resent',
-  number: 'near',
   tells: 'a cancel that a node sends twice counts once, so the cleanup module runs',
   proof: { mutants: ['resent-write-applied'], invariants: ['S40', 'S46'] },
   scenery: TWO_NODES,

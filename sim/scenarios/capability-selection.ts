@@ -11,7 +11,6 @@ import type { Scenario } from './scenario.ts';
 
 export const capabilitySelection: Scenario = {
   name: 'capability-selection',
-  number: 'work 8',
   tells:
     'modules run only on nodes that meet their requirements, and wait until such a node exists',
   proof: {

@@ -1,7 +1,7 @@
 /**
- * Two clusters that both have runs are connected (row 22 in docs/internals/scenarios.md). They must
- * merge, with every run present exactly once. During the first attempt the merge target disappears,
- * and the merge source must continue as before.
+ * Two clusters that both have runs are connected. They must merge, with every run present exactly
+ * once. During the first attempt the merge target disappears, and the merge source must continue as
+ * before.
  */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
@@ -9,7 +9,6 @@ import { beginToMeet, demandOneCell, twoClusters } from './two-clusters.ts';
 
 export const cellsMeet: Scenario = {
   name: 'cells-meet',
-  number: '22',
   tells: 'two clusters with runs start to merge, are partitioned midway, and merge later',
   proof: { mutants: ['move-not-taken-back'], invariants: ['L9'] },
   scenery: { nodes: 5, absent: 2, takeover: 'two' },

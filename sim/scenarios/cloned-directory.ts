@@ -9,7 +9,6 @@ import type { Scenario } from './scenario.ts';
 
 export const clonedDirectory: Scenario = {
   name: 'cloned-directory',
-  number: 'near',
   tells: "a voter's data directory is copied to a second machine, and both nodes run",
   proof: {
     argument:

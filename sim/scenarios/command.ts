@@ -17,8 +17,7 @@ export function listScenarios(table: boolean, print: Print): void {
     return;
   }
   const width = Math.max(...scenarios.map(({ name }) => name.length));
-  for (const { name, number, tells } of scenarios)
-    print(`${name.padEnd(width)}  ${number.padEnd(6)}  ${tells}`);
+  for (const { name, tells } of scenarios) print(`${name.padEnd(width)}  ${tells}`);
 }
 
 /** @returns The highest exit code of all seeds. */
@@ -49,7 +48,7 @@ function playSeed(args: MainArguments, scenario: Scenario, seed: string, print: 
   ].join(' ');
   const title = {
     seed: `${scenario.name}, seed ${seed}`,
-    options: `${scenario.number}: ${scenario.tells}`,
+    options: scenario.tells,
     replay,
   };
   const tells = args.trace !== 'off' || (args.html !== undefined && args.seeds.length === 1);

@@ -13,7 +13,6 @@ const CALLS = 12;
 
 export const computingFunction: Scenario = {
   name: 'computing-function',
-  number: 'near 17',
   tells: "a registered function blocks its node's event loop for 15 s and is called only once",
   proof: {
     argument:

@@ -9,7 +9,6 @@ import type { Scenario } from './scenario.ts';
 
 export const damagedAlone: Scenario = {
   name: 'damaged-alone',
-  number: 'near',
   tells: "a bit flips in the only voter's log, and an empty node starts beside it",
   proof: { mutants: ['damage-forgotten'], invariants: ['S37'] },
   scenery: { nodes: 2, absent: 1 },

@@ -34,7 +34,6 @@ function raiseTerm(scene: Scene, node: SimNode): void {
 
 export const demotedNode: Scenario = {
   name: 'demoted-node',
-  number: '23',
   tells: 'removed and demoted nodes with a higher term do not keep deposing leaders',
   proof: { mutants: ['removed-accepted'], invariants: ['L10'] },
   scenery: { nodes: 5 },

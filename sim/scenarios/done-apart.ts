@@ -9,7 +9,6 @@ import { demandOneCell } from './two-clusters.ts';
 
 export const doneApart: Scenario = {
   name: 'done-apart',
-  number: 'near',
   tells:
     'conditional effectful items that ran on one side of a partition do not run again after the merge',
   proof: { mutants: ['effects-not-taken'], invariants: ['S43'] },

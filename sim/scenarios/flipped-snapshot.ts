@@ -10,7 +10,6 @@ import type { Scenario } from './scenario.ts';
 
 export const flippedSnapshot: Scenario = {
   name: 'flipped-snapshot',
-  number: '4',
   tells: "a bit flips in one node's snapshot just as the leader dies",
   proof: {
     argument:

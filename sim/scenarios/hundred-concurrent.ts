@@ -7,7 +7,6 @@ import type { Scenario } from './scenario.ts';
 
 export const hundredConcurrent: Scenario = {
   name: 'hundred-concurrent',
-  number: 'work 4',
   tells: '110 modules run at once, and one module per run waits for the others',
   proof: { mutants: ['claim-before-needs'], invariants: ['S19'] },
   scenery: { nodes: 5, slots: 24 },

@@ -14,7 +14,6 @@ const WRITES_MAX = 12;
 
 export const joinBrokenOff: Scenario = {
   name: 'join-broken-off',
-  number: 'near',
   tells:
     'the network fails after a merge, before the joining node has the new log; it continues from the old one',
   proof: { mutants: ['previous-log-wiped'], invariants: ['S37'] },

@@ -8,7 +8,6 @@ import { demandReleased, twoClusters } from './two-clusters.ts';
 
 export const joinWithEmptyLog: Scenario = {
   name: 'join-with-empty-log',
-  number: 'near',
   tells: "the merge target dies while the joining node's new log is still empty",
   proof: { mutants: ['previous-log-released-early'], invariants: ['S37'] },
   scenery: { nodes: 2, absent: 1, takeover: 'two' },

@@ -18,7 +18,6 @@ const RUN_BYTES = MODULES * BALLASTS_PER_MODULE * BALLAST_LENGTH;
 
 export const largeRun: Scenario = {
   name: 'large-run',
-  number: 'near',
   tells: 'a 9 MB run is submitted through a follower and then merged, over a slow link',
   proof: { mutants: ['no-back-pressure'], invariants: ['L14'] },
   scenery: { nodes: 2, takeover: 'two', network: { bytesPerMs: 2000 } },

@@ -8,7 +8,6 @@ import type { Scenario } from './scenario.ts';
 
 export const largeSnapshot: Scenario = {
   name: 'large-snapshot',
-  number: 'near',
   tells: 'a snapshot that takes seconds to transfer delays neither heartbeats nor clients',
   proof: {
     argument:

@@ -7,7 +7,6 @@ import type { Scenario } from './scenario.ts';
 
 export const lateNetwork: Scenario = {
   name: 'late-network',
-  number: 'near',
   tells:
     'a node that was confirmed off starts before its network is up, and restarts no effectful module',
   proof: { mutants: ['no-look-around'], invariants: ['S20'] },

@@ -8,7 +8,6 @@ import { beginToMeet, demandOneCell, twoClusters } from './two-clusters.ts';
 
 export const leftInTheOldCell: Scenario = {
   name: 'left-in-the-old-cell',
-  number: 'near',
   tells:
     'a node is partitioned during a merge; its limit permit is not reassigned while its module may still run',
   proof: { mutants: ['rival-gone-early'], invariants: ['S28'] },

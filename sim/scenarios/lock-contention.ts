@@ -8,7 +8,6 @@ import type { Scenario } from './scenario.ts';
 
 export const lockContention: Scenario = {
   name: 'lock-contention',
-  number: 'work 7',
   tells:
     'all nodes compete for a few claims while leaders are killed; each claim has one holder at a time',
   proof: { mutants: ['session-expires-early'], invariants: ['S20'] },

@@ -8,7 +8,6 @@ import type { Scenario } from './scenario.ts';
 
 export const lopsidedLogs: Scenario = {
   name: 'lopsided-logs',
-  number: 'near',
   tells:
     'five logs have different lengths after a power failure; the new leader has every committed entry',
   proof: { mutants: ['vote-without-log-check'], invariants: ['S3'] },

@@ -8,7 +8,6 @@ import type { Scenario } from './scenario.ts';
 
 export const lostIdentity: Scenario = {
   name: 'lost-identity',
-  number: 'near',
   tells: "a voter's identity file is deleted",
   proof: {
     argument:

@@ -9,7 +9,6 @@ const LAYER = 10;
 
 export const manyJobs: Scenario = {
   name: 'many-jobs',
-  number: 'work 1',
   tells:
     'seven workers run forty modules in four layers; each module runs once and every worker is used',
   proof: { mutants: ['claim-before-needs'], invariants: ['S19'] },

@@ -8,7 +8,6 @@ import type { Scenario } from './scenario.ts';
 
 export const minorityWorks: Scenario = {
   name: 'minority-works',
-  number: 'near',
   tells: 'five nodes are partitioned three against two; both sides accept runs and merge later',
   proof: { mutants: ['yield-ignored'], invariants: ['S42'] },
   scenery: { nodes: 5, takeover: 'two' },

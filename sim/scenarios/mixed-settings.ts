@@ -11,7 +11,6 @@ const OLD: ReadonlySet<string> = new Set(['no-prevote', 'no-check-quorum']);
 
 export const mixedSettings: Scenario = {
   name: 'mixed-settings',
-  number: '13',
   tells:
     'a rolling upgrade from a version without PreVote and CheckQuorum does not deadlock the cluster',
   proof: { mutants: ['vote-without-log-check'], invariants: ['S3'] },

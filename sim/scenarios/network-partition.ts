@@ -8,7 +8,6 @@ import type { Scenario } from './scenario.ts';
 
 export const networkPartition: Scenario = {
   name: 'network-partition',
-  number: 'work 5',
   tells: 'the leader is partitioned into the minority during a run',
   proof: { mutants: ['no-check-quorum'], invariants: ['S25', 'L1'] },
   scenery: { nodes: 5, slots: 2 },

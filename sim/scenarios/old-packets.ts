@@ -9,7 +9,6 @@ import type { Scenario } from './scenario.ts';
 
 export const oldPackets: Scenario = {
   name: 'old-packets',
-  number: 'near',
   tells: 'messages are duplicated, and all of them are replayed ten minutes later',
   proof: {
     argument:

@@ -13,7 +13,6 @@ const ENTRIES = 8;
 
 export const oldTermCommit: Scenario = {
   name: 'old-term-commit',
-  number: '11',
   tells: 'an entry of an earlier term is stored on a majority but is not committed',
   proof: { mutants: ['commit-old-term'], invariants: ['S7', 'S3'] },
   scenery: { nodes: 5, diskMeanMs: 2, network: { delayMinMs: 3 } },

@@ -8,7 +8,6 @@ import type { Scenario } from './scenario.ts';
 
 export const oneNumberTwice: Scenario = {
   name: 'one-number-twice',
-  number: 'near',
   tells:
     'both sides of a partition accept different runs at the same log indexes, and all runs survive',
   proof: { mutants: ['uncertain-ids-kept'], invariants: ['S37', 'S21'] },

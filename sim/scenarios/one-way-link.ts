@@ -7,7 +7,6 @@ import type { Scenario } from './scenario.ts';
 
 export const oneWayLink: Scenario = {
   name: 'one-way-link',
-  number: '15',
   tells:
     'a node can send but not receive; as a follower it disturbs no election, and as a leader it steps down',
   proof: { mutants: ['no-prevote'], invariants: ['L10'] },

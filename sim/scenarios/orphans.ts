@@ -8,7 +8,6 @@ import type { Scenario } from './scenario.ts';
 
 export const orphans: Scenario = {
   name: 'orphans',
-  number: '28',
   tells:
     'a node is killed while its modules run; they do not finish, and restart only after they are dead',
   proof: { mutants: ['orphans-live'], invariants: ['S20'] },

@@ -4,7 +4,6 @@ import type { Scenario } from './scenario.ts';
 
 export const overtakenApart: Scenario = {
   name: 'overtaken-apart',
-  number: 'near',
   tells: 'after a merge, an older run of a concurrency group does not overwrite a newer one',
   proof: { mutants: ['overtaken-run-continues'], invariants: ['S49'] },
   scenery: TWO_NODES,

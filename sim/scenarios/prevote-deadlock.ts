@@ -10,7 +10,6 @@ import type { Scene } from './scene.ts';
 
 export const prevoteDeadlock: Scenario = {
   name: 'prevote-deadlock',
-  number: '12',
   tells:
     'a long log with a low term meets a short log with a high term, also during a membership change',
   proof: { mutants: ['no-term-adoption'], invariants: ['L1'] },

@@ -47,7 +47,6 @@ function countOn(scene: Scene, key: string, node: SimNode, begin = 'take'): numb
 
 export const queueAtHolder: Scenario = {
   name: 'queue-at-holder',
-  number: 'work 9',
   tells: 'modules run on the node that has their large inputs, unless its queue is too long',
   proof: {
     argument:

@@ -8,7 +8,6 @@ import type { Scenario } from './scenario.ts';
 
 export const reconfigurePartitioned: Scenario = {
   name: 'reconfigure-partitioned',
-  number: '25',
   tells: 'both sides of a partition change the membership while clients write',
   proof: { mutants: ['single-majority-in-joint'], invariants: ['S10', 'S5'] },
   scenery: { nodes: 5 },

@@ -7,7 +7,6 @@ import type { Scenario } from './scenario.ts';
 
 export const recoveryRedistribution: Scenario = {
   name: 'recovery-redistribution',
-  number: 'work 3',
   tells: 'a worker dies and returns; its modules move, and it gets a share of the remaining work',
   proof: { mutants: ['session-never-expires'], invariants: ['L3'] },
   scenery: { nodes: 5, slots: 2 },

@@ -10,7 +10,6 @@ import type { Scenario } from './scenario.ts';
 
 export const removedReturns: Scenario = {
   name: 'removed-returns',
-  number: '7',
   tells:
     'the first node leaves, is wiped, rejoins, and replays a configuration in which it was the only voter',
   proof: { mutants: ['nonvoter-campaigns'], invariants: ['S10'] },

@@ -9,7 +9,6 @@ import type { Scenario } from './scenario.ts';
 
 export const replacedInTurn: Scenario = {
   name: 'replaced-in-turn',
-  number: 'near',
   tells: 'a run ends on a single node, which is then replaced twice; all files survive',
   proof: { mutants: ['no-repair'], invariants: ['L13'] },
   scenery: { nodes: 3, absent: 2, takeover: 'two' },

@@ -8,7 +8,6 @@ import type { Scenario } from './scenario.ts';
 
 export const resetEffectful: Scenario = {
   name: 'reset-effectful',
-  number: '27',
   tells:
     'a live worker with effectful modules loses its connection; they are reassigned only after its fence deadline',
   proof: { mutants: ['effectful-released-early'], invariants: ['S20'] },

@@ -17,7 +17,6 @@ const ORDERS = [
 
 export const restartEveryOrder: Scenario = {
   name: 'restart-every-order',
-  number: 'near',
   tells: 'all three nodes restart, in every possible order',
   proof: { mutants: ['hard-state-unsynced', 'frame-unsynced'], invariants: ['S8', 'S5', 'S6'] },
   scenery: { nodes: 3, diskMeanMs: 2 },

@@ -9,7 +9,6 @@ import type { Scenario } from './scenario.ts';
 
 export const resumeApart: Scenario = {
   name: 'resume-apart',
-  number: 'near',
   tells: 'a resume and an undrain on one side of a partition are still in force after the merge',
   proof: { mutants: ['tombstones-dropped'], invariants: ['S47'] },
   scenery: TWO_NODES,

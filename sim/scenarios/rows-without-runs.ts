@@ -5,7 +5,6 @@ import type { Scenario } from './scenario.ts';
 
 export const rowsWithoutRuns: Scenario = {
   name: 'rows-without-runs',
-  number: 'near',
   tells: 'a cell that has table rows but no runs is merged, not wiped',
   proof: { mutants: ['rows-do-not-establish'], invariants: ['S47'] },
   scenery: { ...TWO_NODES, absent: 1 },

@@ -9,11 +9,6 @@ import type { Scene } from './scene.ts';
 export interface Scenario {
   /** The scenario's name, which matches its file name. */
   readonly name: string;
-  /**
-   * Row in docs/internals/scenarios.md: a number for a known failure, `work N` for a basic
-   * scheduling requirement, or `near` for a related case.
-   */
-  readonly number: string;
   /** One-line description for `--list`. */
   readonly tells: string;
   /**

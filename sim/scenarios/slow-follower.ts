@@ -7,7 +7,6 @@ import type { Scenario } from './scenario.ts';
 
 export const slowFollower: Scenario = {
   name: 'slow-follower',
-  number: 'near',
   tells: "a slow follower does not exhaust the leader's memory",
   proof: { mutants: ['window-unbounded'], invariants: ['S26'] },
   scenery: {

@@ -7,7 +7,6 @@ import type { Scenario } from './scenario.ts';
 
 export const snapshotCrash: Scenario = {
   name: 'snapshot-crash',
-  number: '19',
   tells:
     'power fails between storing a snapshot and resetting the log, while old chunks arrive late',
   proof: { mutants: ['snapshot-name-unsynced'], invariants: ['S8', 'S5'] },

@@ -15,7 +15,6 @@ const FROM_SPLIT = { variable: 'IN', module: 0, output: 'o' } as const;
 
 export const stateSurvives: Scenario = {
   name: 'state-survives',
-  number: 'work 6',
   tells:
     'all copies of a needed file are lost; only its module runs again, and the final artifact survives its producer',
   proof: { mutants: ['invalidate-keeps-generation'], invariants: ['S18'] },

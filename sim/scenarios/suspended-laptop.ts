@@ -8,7 +8,6 @@ import type { Scenario } from './scenario.ts';
 
 export const suspendedLaptop: Scenario = {
   name: 'suspended-laptop',
-  number: '18',
   tells:
     'a machine is suspended; on waking it neither finishes an expired effectful module nor trusts its lease',
   proof: {

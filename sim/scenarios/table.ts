@@ -8,15 +8,10 @@ const BEGIN = '<!-- scenarios: made by `npm run sim -- --list=table` -->';
 const END = '<!-- end of scenarios -->';
 
 export function scenarioTable(): string {
-  const lines = [
-    BEGIN,
-    '',
-    '| row | name | what happens | fails without |',
-    '| --- | --- | --- | --- |',
-  ];
-  for (const { number, name, tells, proof } of scenarios)
+  const lines = [BEGIN, '', '| Name | What happens | Fails with mutant |', '| --- | --- | --- |'];
+  for (const { name, tells, proof } of scenarios)
     lines.push(
-      `| ${number} | \`${name}\` | ${tells} | ${'argument' in proof ? 'see its file' : proof.mutants.map((mutant) => `\`${mutant}\``).join(', ')} |`,
+      `| \`${name}\` | ${tells} | ${'argument' in proof ? 'none; see its file' : proof.mutants.map((mutant) => `\`${mutant}\``).join(', ')} |`,
     );
   lines.push('', END);
   return lines.join('\n');

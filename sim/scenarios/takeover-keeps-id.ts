@@ -4,7 +4,6 @@ import type { Scenario } from './scenario.ts';
 
 export const takeoverKeepsId: Scenario = {
   name: 'takeover-keeps-id',
-  number: 'near',
   tells: 'a run keeps its ID when a node takes over after a restart',
   proof: { mutants: ['commit-mark-ignored'], invariants: ['S44'] },
   scenery: TWO_NODES,

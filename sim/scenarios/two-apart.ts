@@ -7,7 +7,6 @@ import type { Scenario } from './scenario.ts';
 
 export const twoApart: Scenario = {
   name: 'two-apart',
-  number: 'near',
   tells: 'two nodes are partitioned while one of them runs exclusive modules',
   proof: { mutants: ['rivals-ignored'], invariants: ['S42', 'S20'] },
   scenery: { nodes: 2, takeover: 'two' },

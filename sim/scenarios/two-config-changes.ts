@@ -9,7 +9,6 @@ import type { Scenario } from './scenario.ts';
 
 export const twoConfigChanges: Scenario = {
   name: 'two-config-changes',
-  number: '9',
   tells: 'two leaders change the membership in different terms, and the old leader returns',
   proof: { mutants: ['config-before-noop'], invariants: ['S9'] },
   scenery: { nodes: 5, diskMeanMs: 2 },

@@ -8,7 +8,6 @@ import type { Scenario } from './scenario.ts';
 
 export const vanishingMembers: Scenario = {
   name: 'vanishing-members',
-  number: '10',
   tells: 'new voters die during a joint configuration; a leader removes itself during a partition',
   proof: { mutants: ['joint-not-finished'], invariants: ['L1', 'L4'] },
   scenery: { nodes: 7 },

@@ -8,7 +8,6 @@ import type { Scenario } from './scenario.ts';
 
 export const voterBehind: Scenario = {
   name: 'voter-behind',
-  number: '26',
   tells: 'a voter that does not know the new members must still vote for one of them',
   proof: {
     argument:

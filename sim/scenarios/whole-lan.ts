@@ -16,7 +16,6 @@ const MESSAGES_PER_SECOND_MAX = 200;
 
 export const wholeLan: Scenario = {
   name: 'whole-lan',
-  number: 'near',
   tells:
     'a hundred nodes form one cell, share work, and survive a killed leader and a power failure',
   proof: {

@@ -8,7 +8,6 @@ import type { Scenario } from './scenario.ts';
 
 export const wipedVoter: Scenario = {
   name: 'wiped-voter',
-  number: '6',
   tells:
     'a voter returns with an empty disk and gets a vote request from a candidate that lacks committed entries',
   proof: {

@@ -13,7 +13,6 @@ const SHORT_RUNS = 40;
 
 export const workGoesAlong: Scenario = {
   name: 'work-goes-along',
-  number: 'near',
   tells:
     'executions continue when their cell merges into another, and a following client sees the run end',
   proof: { mutants: ['work-left-behind'], invariants: ['S45'] },

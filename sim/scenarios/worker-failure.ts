@@ -7,7 +7,6 @@ import type { Scenario } from './scenario.ts';
 
 export const workerFailure: Scenario = {
   name: 'worker-failure',
-  number: 'work 2',
   tells:
     'a worker loses power while running modules; other nodes restart them without using up an attempt',
   proof: { mutants: ['session-never-expires'], invariants: ['L3'] },

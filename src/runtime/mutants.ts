@@ -5,59 +5,59 @@
 export const runtimeMutants = [
   {
     name: 'commit-mark-ignored',
-    rule: '§7 takeover',
+    rule: 'merges: takeover',
     breaks: 'A node that takes over after a restart gives new ids to runs that were committed.',
   },
   {
     name: 'tables-not-sent',
-    rule: '§7 tables',
+    rule: 'merges: tables',
     breaks: 'A cell closes without sending its replicated tables to the merge target.',
   },
   {
     name: 'assign-before-commit',
-    rule: '§6 plan on append',
+    rule: 'claims: plan on append',
     breaks: 'A claim is sent to its node when it is appended, under the fence that it will have.',
   },
   {
     name: 'no-self-fence',
-    rule: '§4 supervisor',
+    rule: 'leases: fencing',
     breaks:
       'The supervisor is never given a deadline: a worker without contact with the leader keeps running effectful modules.',
   },
   {
     name: 'late-start',
-    rule: '§4 supervisor',
+    rule: 'leases: fencing',
     breaks: 'An effectful module is started although the fence deadline has passed.',
   },
   {
     name: 'conditions-left-open',
-    rule: '§6 conditions',
+    rule: 'claims: conditions',
     breaks: 'A new leader does not evaluate the conditions that its predecessor left open.',
   },
   {
     name: 'step-is-sleep',
-    rule: '§4 suspend',
+    rule: 'leases: suspend',
     breaks:
       'A wall clock that is set forward counts as sleep: effectful modules are stopped and restarted.',
   },
   {
     name: 'ages-by-log-time',
-    rule: '§4 ages',
+    rule: 'leases: retention',
     breaks: 'The age of a finished run is taken from log time, even after log time has jumped.',
   },
   {
     name: 'code-not-awaited',
-    rule: '§6 files',
+    rule: 'claims: files',
     breaks: 'A function is started before the blob with its code has arrived.',
   },
   {
     name: 'needs-ignored',
-    rule: '§6 files',
+    rule: 'claims: files',
     breaks: 'A sweep removes old blobs even if an unfinished run refers to them.',
   },
   {
     name: 'damage-forgotten',
-    rule: '§1 accepted runs',
+    rule: 'raft: accepted runs',
     breaks:
       'A log that is damaged, or that cannot be applied without a quorum, is treated as having no runs.',
   },
@@ -69,76 +69,76 @@ export const runtimeMutants = [
   },
   {
     name: 'number-outlives-cell',
-    rule: '§7 numbers',
+    rule: 'merges: run numbers',
     breaks:
       'A request that names a run by its number is repeated in whatever cell the node is in by then.',
   },
   {
     name: 'work-left-behind',
-    rule: '§7 carried claims',
+    rule: 'merges: carried executions',
     breaks: 'A node cancels its executions when it joins the cell that imported its runs.',
   },
   {
     name: 'nobody-goes-on',
-    rule: '§7 successor',
+    rule: 'merges: takeover',
     breaks: 'The remaining nodes of a cell wait forever for a quorum instead of taking over.',
   },
   {
     name: 'held-up-goes-on',
-    rule: '§7 successor',
+    rule: 'merges: takeover',
     breaks: 'A member that was paused mistakes the pause for a silent leader, and takes over.',
   },
   {
     name: 'stranger-takes-all',
-    rule: '§7 successor',
+    rule: 'merges: takeover',
     breaks:
       'The standby of a two-node cell continues all runs even if it has not seen a leader since it started.',
   },
   {
     name: 'no-look-around',
-    rule: '§7 rivals',
+    rule: 'merges: diverged cells',
     breaks:
       'The only voter assigns work right after a restart, before it can discover a successor cell.',
   },
   {
     name: 'rival-gone-early',
-    rule: '§7 rivals',
+    rule: 'merges: diverged cells',
     breaks:
       'The executions of a diverged cell count as ended as soon as that cell can no longer have a leader.',
   },
   {
     name: 'move-not-taken-back',
-    rule: '§7 move',
+    rule: 'merges: merge steps',
     breaks: 'A cell never resumes scheduling if its merge target disappears during the merge.',
   },
   {
     name: 'closed-unsent',
-    rule: '§7 move',
+    rule: 'merges: merge steps',
     breaks: 'A cell closes after sending only its finished runs to the merge target.',
   },
   {
     name: 'no-back-pressure',
-    rule: '§2 transfers',
+    rule: 'raft: transfers',
     breaks: 'All messages of a large payload are queued at once, and overflow the channel.',
   },
   {
     name: 'known-cell-forgotten',
-    rule: '§7 known cell',
+    rule: 'merges: known cell',
     breaks: 'A node without a log forgets its cell at every restart.',
   },
   {
     name: 'previous-log-wiped',
-    rule: '§1 previous log',
+    rule: 'raft: previous log',
     breaks: 'A node that moves to another cell wipes its log before it has received the new one.',
   },
   {
     name: 'previous-log-released-early',
-    rule: '§1 previous log',
+    rule: 'raft: previous log',
     breaks: 'A joining node removes its previous log as soon as it has any part of the new one.',
   },
   {
     name: 'no-repair',
-    rule: '§6 repair',
+    rule: 'claims: repair',
     breaks: 'Retained artifacts and logs that have one copy are counted, but never copied.',
   },
 ] as const;

@@ -1,4 +1,4 @@
-/** Founding and joining at the worst moment (PROTOCOL §7). */
+/** Founding and joining at the worst moment (docs/internals/merges.md). */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { timingProfiles } from '../../src/options/timing.ts';

@@ -1,4 +1,4 @@
-/** Nodes that leave in good order (PROTOCOL §5) and what becomes of them afterwards. */
+/** Nodes that leave in good order (docs/internals/raft.md) and what becomes of them afterwards. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { Cluster } from '../../sim/cluster.ts';

@@ -20,9 +20,9 @@ const MUTANT_SEEDS = Array.from({ length: 30 }, (_, at) => String(at + 1));
 const FOLDER = new URL('../../sim/scenarios/', import.meta.url);
 
 for (const scenario of scenarios) {
-  const { name, number, proof } = scenario;
+  const { name, proof } = scenario;
   for (const seed of SEEDS) {
-    test(`${number}: ${name}, seed ${seed}`, () => {
+    test(`${name}, seed ${seed}`, () => {
       const { violation } = playScenario(scenario, { seed, mutants: new Set() });
       assert.equal(
         violation,
@@ -32,7 +32,7 @@ for (const scenario of scenarios) {
     });
   }
   if ('argument' in proof) continue;
-  test(`${number}: ${name} fails without ${proof.mutants.join(' and ')} [full]`, () => {
+  test(`${name} fails without ${proof.mutants.join(' and ')} [full]`, () => {
     for (const seed of MUTANT_SEEDS) {
       const { violation } = playScenario(scenario, { seed, mutants: new Set(proof.mutants) });
       if (violation === undefined) continue;
@@ -49,16 +49,49 @@ for (const scenario of scenarios) {
   });
 }
 
-test('every row of the table has a story', () => {
-  const numbers = new Set(scenarios.map(({ number }) => number));
-  const rows = [
-    ...Array.from({ length: 28 }, (_, at) => String(at + 1)),
-    ...[1, 2, 3, 4, 5, 6, 7, 8, 9].map((at) => `work ${at}`),
+test('the known failures of other systems and the basic scheduling cases have scenarios', () => {
+  const required = [
+    'added-while-down',
+    'applied-once',
+    'blackout',
+    'blocked-leader',
+    'capability-selection',
+    'cells-meet',
+    'damaged-log',
+    'demoted-node',
+    'flipped-snapshot',
+    'hub-chained',
+    'hub-constrained',
+    'hub-quorum-loss',
+    'hundred-concurrent',
+    'hung-disk',
+    'lock-contention',
+    'many-jobs',
+    'mixed-settings',
+    'network-partition',
+    'old-term-commit',
+    'one-way-link',
+    'orphans',
+    'partition-kill-remove',
+    'power-loss-and-pauses',
+    'prevote-deadlock',
+    'queue-at-holder',
+    'reconfigure-partitioned',
+    'recovery-redistribution',
+    'removed-returns',
+    'reset-effectful',
+    'restart-alone',
+    'retry-elsewhere',
+    'snapshot-crash',
+    'state-survives',
+    'suspended-laptop',
+    'two-config-changes',
+    'vanishing-members',
+    'voter-behind',
+    'wiped-voter',
+    'worker-failure',
   ];
-  assert.deepEqual(
-    rows.filter((row) => !numbers.has(row)),
-    [],
-  );
+  for (const name of required) assert.equal(scenarioNamed(name).name, name);
 });
 
 test('each has a file of its name, each file is in the list, and each can fail', () => {
@@ -108,7 +141,7 @@ test('the command: exit codes, the story of a failure, a page', (t) => {
 });
 
 test('a name that is mistyped', () => {
-  assert.equal(scenarioNamed('prevote-deadlock').number, '12');
+  assert.equal(scenarioNamed('prevote-deadlock').name, 'prevote-deadlock');
   assert.throws(() => scenarioNamed('prevote-deadlok'), {
     message: /unknown scenario, did you mean prevote-deadlock\?/,
   });
@@ -135,5 +168,5 @@ test('the page about scenarios has the table of now', () => {
     page,
     'replace it by what `npm run sim -- --list=table` prints',
   );
-  assert.ok(scenarioTable().includes('| 12 | `prevote-deadlock` |'));
+  assert.ok(scenarioTable().includes('| `prevote-deadlock` |'));
 });

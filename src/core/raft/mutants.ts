@@ -158,23 +158,23 @@ export const raftMutants = [
   },
   {
     name: 'single-majority-in-joint',
-    rule: '§5',
+    rule: 'raft: membership',
     breaks: 'During joint consensus, only the new majority counts for votes and commits.',
   },
   {
     name: 'final-by-outsider',
-    rule: '§5',
+    rule: 'raft: membership',
     breaks: 'A leader that is not in the new voters appends the final configuration itself.',
   },
   {
     name: 'final-to-demoted',
-    rule: '§5',
+    rule: 'raft: membership',
     breaks:
       'Demoted members receive the final configuration before it is committed, which can leave no member electable.',
   },
   {
     name: 'promote-unsynced',
-    rule: '§5',
+    rule: 'raft: membership',
     breaks: 'A member becomes a voter without having caught up.',
   },
   {

@@ -1,4 +1,4 @@
-/** PROTOCOL §5: what the leader does next about the membership, one sentence a test. */
+/** One test per membership rule in docs/internals/raft.md. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';

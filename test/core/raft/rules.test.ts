@@ -1,4 +1,4 @@
-/** PROTOCOL §3 rules 1–11, the fsync rules (a)–(d) of §1 and the Raft half of §5, each by name. */
+/** Tests the election, sync and membership rules of docs/internals/raft.md, each by name. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { diskRules } from './support/rules-disk.ts';
@@ -9,7 +9,7 @@ const all = [...electionRules, ...fastPathRules, ...diskRules];
 
 for (const { rule, name, check } of all) test(`${rule}: ${name}`, () => check(new Set()));
 
-test('every rule of §3 and every fsync rule has a test that names it', () => {
+test('every election rule and every fsync rule has a test that names it', () => {
   const named = new Set(all.map((item) => item.rule));
   for (let rule = 1; rule <= 10; rule += 1) assert.ok(named.has(`rule ${rule}`), `rule ${rule}`);
   for (const letter of 'abcd') assert.ok(named.has(`fsync (${letter})`), `fsync (${letter})`);

@@ -64,7 +64,7 @@ async function takenOver(
 
 const resetWorker: HostCase = {
   name: 'reset-worker',
-  what: 'scenario 27: all connections of a worker are reset while it lives: its effectful modules begin elsewhere only after it has stopped them',
+  what: 'all connections of a worker are reset while it lives: its effectful modules begin elsewhere only after it has stopped them',
   long: true,
   hosts: 3,
   async body(world) {
@@ -133,7 +133,7 @@ const halfOpenBlip = blip(
 
 const orphans: HostCase = {
   name: 'orphans',
-  what: 'scenario 28: a node is killed with its effectful modules running: nothing of it is left after a second, nothing runs twice at once',
+  what: 'a node is killed with its effectful modules running: nothing of it is left after a second, nothing runs twice at once',
   hosts: 3,
   long: true,
   async body(world) {

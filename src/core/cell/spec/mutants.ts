@@ -6,151 +6,151 @@
 export const cellMutants = [
   {
     name: 'tombstones-dropped',
-    rule: '§7 tables',
+    rule: 'merges: tables',
     breaks:
       'A deletion from a replicated table leaves no tombstone, so a merge brings the row back.',
   },
   {
     name: 'rows-do-not-establish',
-    rule: '§7 tables',
+    rule: 'merges: tables',
     breaks: 'A cell that has table rows but no runs is wiped when it meets another one.',
   },
   {
     name: 'run-pauses-not-merged',
-    rule: '§7 tables',
+    rule: 'merges: tables',
     breaks: 'A merge ignores the pauses and resumes of a run on the other side.',
   },
   {
     name: 'resent-write-applied',
-    rule: '§6 writes',
+    rule: 'claims: writes',
     breaks: 'A write that is sent twice is applied twice.',
   },
   {
     name: 'foreign-success-dropped',
-    rule: '§7 results',
+    rule: 'merges: results',
     breaks: 'A module that succeeded on the other side stays cancelled or skipped.',
   },
   {
     name: 'live-duplicate-continues',
-    rule: '§7 duplicates',
+    rule: 'merges: duplicates',
     breaks: 'A live run continues although its duplicate has succeeded on the other side.',
   },
   {
     name: 'imported-run-goes-last',
-    rule: '§7 groups',
+    rule: 'merges: groups',
     breaks: 'An imported run goes to the end of its concurrency group, even if it has started.',
   },
   {
     name: 'overtaken-run-continues',
-    rule: '§7 groups',
+    rule: 'merges: groups',
     breaks: 'An older run of a concurrency group starts after a newer one has published.',
   },
   {
     name: 'key-from-run-id',
-    rule: '§6 idempotency',
+    rule: 'claims: idempotency',
     breaks:
       'The idempotency key is derived from the id of the run, so it differs between duplicates.',
   },
   {
     name: 'rivals-ignored',
-    rule: '§7 rivals',
+    rule: 'merges: diverged cells',
     breaks: 'An effectful module is claimed although a diverged cell may still be running it.',
   },
   {
     name: 'foreign-times-kept',
-    rule: '§7 adopt',
+    rule: 'merges: import',
     breaks: 'The timestamps of an imported run are not corrected for the clock of its source cell.',
   },
   {
     name: 'events-go-back',
-    rule: '§7 adopt',
+    rule: 'merges: import',
     breaks: 'Event sequence numbers do not advance past those of a merged cell.',
   },
   {
     name: 'effects-not-taken',
-    rule: '§7 adopt',
+    rule: 'merges: import',
     breaks:
       'An effectful module that finished in another cell counts only if it had the same inputs.',
   },
   {
     name: 'merge-target-forgotten',
-    rule: '§7 previous log',
+    rule: 'raft: previous log',
     breaks:
       'A node that continues from its previous log does not wait for the cell that imported its runs.',
   },
   {
     name: 'rivals-left-behind',
-    rule: '§7 rivals',
+    rule: 'merges: diverged cells',
     breaks:
       'A merge target does not wait for the diverged cells that the merge source was waiting for.',
   },
   {
     name: 'uncertain-ids-kept',
-    rule: '§7 successor',
+    rule: 'merges: takeover',
     breaks: 'A successor keeps run ids that its predecessor may have given to other runs.',
   },
   {
     name: 'twins-forgotten',
-    rule: '§7 adopt',
+    rule: 'merges: import',
     breaks:
       'A duplicate run that was cancelled and removed continues when another side merges later.',
   },
   {
     name: 'twins-end-each-other',
-    rule: '§7 adopt',
+    rule: 'merges: import',
     breaks: 'Two duplicate runs are each cancelled in favour of the other.',
   },
   {
     name: 'fences-not-spread',
-    rule: '§7 successor',
+    rule: 'merges: takeover',
     breaks: 'Two cells that continue from the same entry issue the same fences.',
   },
   {
     name: 'fences-not-raised',
-    rule: '§7 adopt',
+    rule: 'merges: import',
     breaks: 'New claims of an imported run may get lower fences than its earlier claims.',
   },
   {
     name: 'yield-ignored',
-    rule: '§7 rivals',
+    rule: 'merges: diverged cells',
     breaks: 'A cell continues runs that it had left to a diverged cell.',
   },
   {
     name: 'stale-fence-accepted',
-    rule: '§6 fence',
+    rule: 'claims: fence',
     breaks:
       'A result is accepted with any fence, even an outdated one or one never issued for the module.',
   },
   {
     name: 'effectful-late-result',
-    rule: '§6 effectful',
+    rule: 'claims: effectful',
     breaks:
       'A late result of an effectful module is accepted with an earlier fence, although another execution has started since.',
   },
   {
     name: 'effectful-released-early',
-    rule: '§6 effectful',
+    rule: 'claims: effectful',
     breaks:
       'An effectful module goes to another node when the connection of its node closes, not when the session ends.',
   },
   {
     name: 'result-recorded-twice',
-    rule: '§6 once',
+    rule: 'claims: results',
     breaks: 'A second result for a finished module overwrites the first one.',
   },
   {
     name: 'failure-counted-twice',
-    rule: '§6 once',
+    rule: 'claims: results',
     breaks: 'The same failed execution, reported twice, counts as two attempts.',
   },
   {
     name: 'dedupe-off',
-    rule: '§6 request keys',
+    rule: 'claims: request keys',
     breaks: 'Request keys are not checked, so a retried submit creates a second run.',
   },
   {
     name: 'dedupe-not-restored',
-    rule: '§6 request keys',
+    rule: 'claims: request keys',
     breaks: 'Restoring a snapshot loses the request keys.',
   },
   {
@@ -160,18 +160,18 @@ export const cellMutants = [
   },
   {
     name: 'copies-not-demanded',
-    rule: '§6 copies',
+    rule: 'claims: copies',
     breaks: 'A result counts however few nodes have the files that it reports.',
   },
   {
     name: 'room-freed-twice',
-    rule: '§6 copies',
+    rule: 'claims: copies',
     breaks:
       'A claim that released its resources while its files were copied releases them again with its result.',
   },
   {
     name: 'invalidate-keeps-generation',
-    rule: '§6 Invalidate',
+    rule: 'claims: lost artifacts',
     breaks: 'A module whose files were lost runs again without a new generation.',
   },
   {
@@ -181,35 +181,35 @@ export const cellMutants = [
   },
   {
     name: 'foresight-kept',
-    rule: '§6 plan on append',
+    rule: 'claims: plan on append',
     breaks:
       'The planner still counts a predicted result after it was applied, so a slot is freed twice.',
   },
   {
     name: 'checkpoint-ignores-inputs',
-    rule: '§6 Invalidate',
+    rule: 'claims: lost artifacts',
     breaks:
       'A module resumes from its checkpoint although its inputs were rebuilt and have changed.',
   },
   {
     name: 'cache-ignores-inputs',
-    rule: '§6 cache',
+    rule: 'claims: cache',
     breaks: 'A cached result is reused for the same module with different inputs.',
   },
   {
     name: 'cached-files-unconfirmed',
-    rule: '§6 cache',
+    rule: 'claims: cache',
     breaks:
       'A run ends before any node has confirmed that the files of a reused result still exist.',
   },
   {
     name: 'condition-ignored',
-    rule: '§6 conditions',
+    rule: 'claims: conditions',
     breaks: 'A module starts once its dependencies have ended, even if its `if` is false.',
   },
   {
     name: 'clean-up-cancelled',
-    rule: '§6 conditions',
+    rule: 'claims: conditions',
     breaks: 'A cancel also stops the clean-up modules.',
   },
 ] as const;
@@ -218,71 +218,71 @@ export const cellMutants = [
 export const policyMutants = [
   {
     name: 'limit-ignored',
-    rule: '§6 limits',
+    rule: 'claims: limits',
     breaks: 'A module is claimed although its limit is full.',
   },
   {
     name: 'limit-released-early',
-    rule: '§6 limits',
+    rule: 'claims: limits',
     breaks:
       'A permit is released as soon as its execution is asked to stop, or its node disconnects.',
   },
   {
     name: 'run-pause-ignored',
-    rule: '§6 pause',
+    rule: 'claims: pause',
     breaks: 'Modules of a paused run are claimed.',
   },
   {
     name: 'queue-pause-ignored',
-    rule: '§6 pause',
+    rule: 'claims: pause',
     breaks: 'Modules are claimed while the queue is paused.',
   },
   {
     name: 'parallel-ignored',
-    rule: '§6 parallelism',
+    rule: 'claims: parallelism',
     breaks: 'More modules of a run are claimed at a time than it allows.',
   },
   {
     name: 'barrier-ignored',
-    rule: '§6 barrier',
+    rule: 'claims: barrier',
     breaks: 'A module of a run with a barrier begins before its wave.',
   },
   {
     name: 'group-ignored',
-    rule: '§6 groups',
+    rule: 'claims: groups',
     breaks: 'A run starts although another run of its group is in progress.',
   },
   {
     name: 'group-released-early',
-    rule: '§6 groups',
+    rule: 'claims: groups',
     breaks:
       'The next run of a group starts while executions of the previous run are still stopping.',
   },
   {
     name: 'fail-fast-ignored',
-    rule: '§6 foreach',
+    rule: 'claims: foreach',
     breaks: 'When an item fails, the other items continue despite fail-fast.',
   },
   {
     name: 'hedge-unasked',
-    rule: '§6 hedges',
+    rule: 'claims: hedging',
     breaks:
       'Modules that do not allow hedging are hedged, including effectful ones and those with limits.',
   },
   {
     name: 'hedge-without-end',
-    rule: '§6 hedges',
+    rule: 'claims: hedging',
     breaks:
       'The surviving execution is hedged again, so a module whose executions keep failing never fails.',
   },
   {
     name: 'hedge-loser-goes-on',
-    rule: '§6 hedges',
+    rule: 'claims: hedging',
     breaks: 'When one execution of a hedged module wins, the other one is not stopped.',
   },
   {
     name: 'hedge-failure-counted',
-    rule: '§6 hedges',
+    rule: 'claims: hedging',
     breaks:
       'One failed execution of a hedged module ends the attempt, although the other is still running.',
   },

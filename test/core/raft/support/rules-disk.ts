@@ -1,4 +1,4 @@
-/** Checks of the fsync rules (PROTOCOL §1) and of membership, reads, snapshots and replication (§5 and Raft itself). */
+/** Checks the rules for syncs, membership, reads, snapshots and replication. */
 import assert from 'node:assert/strict';
 import { INFLIGHT_APPENDS_MAX } from '../../../../src/core/raft/limits.ts';
 import type { RaftEffect, RaftMessage, SnapshotMeta } from '../../../../src/core/raft/types.ts';
@@ -167,7 +167,7 @@ const fsync: Rule[] = [
 
 const joint: Rule[] = [
   {
-    rule: '§5',
+    rule: 'raft: membership',
     name: 'a joint configuration needs both majorities',
     check(mutants) {
       const cell = led('ABC', mutants, 'DE');
@@ -186,7 +186,7 @@ const joint: Rule[] = [
     },
   },
   {
-    rule: '§5',
+    rule: 'raft: membership',
     name: 'a leader that leaves hands over inside the joint phase, and the next one appends the final entry',
     check(mutants) {
       const cell = led('ABC', mutants);
@@ -212,7 +212,7 @@ const joint: Rule[] = [
     },
   },
   {
-    rule: '§5',
+    rule: 'raft: membership',
     name: 'who loses its vote gets the final configuration only once it is committed',
     check(mutants) {
       const cell = led('ABC', mutants);
@@ -233,7 +233,7 @@ const joint: Rule[] = [
     },
   },
   {
-    rule: '§5',
+    rule: 'raft: membership',
     name: 'nobody becomes a voter before it acked the last index, synced, within E',
     check(mutants) {
       const cell = led('ABC', mutants, 'D');
@@ -248,7 +248,7 @@ const joint: Rule[] = [
     },
   },
   {
-    rule: '§5',
+    rule: 'raft: membership',
     name: 'illegal changes are refused with a reason',
     check(mutants) {
       const cell = led('ABC', mutants, 'D');
@@ -271,7 +271,7 @@ const joint: Rule[] = [
     },
   },
   {
-    rule: '§5',
+    rule: 'raft: membership',
     name: 'a disk that was rolled back raises an alarm',
     check(mutants) {
       const cell = led('ABC', mutants);

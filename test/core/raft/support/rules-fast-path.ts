@@ -1,4 +1,4 @@
-/** Checks of PROTOCOL §3 rules 8–11: the fast path, who may campaign, what is acknowledged, whose turn it is. */
+/** Checks election rules 8–11 of docs/internals/raft.md. */
 import assert from 'node:assert/strict';
 import type { MemberId } from '../../../../src/core/lib/ids.ts';
 import { HELD_PRE_VOTES_MAX, TURN_MS } from '../../../../src/core/raft/limits.ts';

@@ -1,5 +1,5 @@
 /**
- * One check per sentence of PROTOCOL §3, rules 1–7 here. Each runs against the core as it is (rules.test.ts) and against the core with
+ * Checks election rules 1–7 of docs/internals/raft.md. Each runs against the core as it is (rules.test.ts) and against the core with
  * one rule switched off (mutants.test.ts), where at least one has to fail.
  */
 import assert from 'node:assert/strict';
