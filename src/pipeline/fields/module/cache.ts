@@ -29,14 +29,14 @@ interface Written {
   readonly span: Span;
 }
 
-interface Caching {
+export interface Caching {
   /** Whether a stored result of the same work may replace an execution. */
   readonly cache: boolean;
   /** The dependency caches that are restored before the module runs and saved afterwards. */
   readonly caches: readonly KeyedCache[];
 }
 
-interface CacheDraft extends Caching {
+export interface CacheDraft extends Caching {
   /** All cache keys and restore keys as written. */
   readonly keys: readonly Written[];
 }

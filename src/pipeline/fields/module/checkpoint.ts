@@ -15,7 +15,7 @@ import { defineField } from './field.ts';
 const EVERY_MS_DEFAULT = 30_000;
 const ALLOWED = 'a folder below the work folder, and how often: state, or state every 30s';
 
-interface Checkpoint {
+export interface Checkpoint {
   /** The directory to save periodically, or null if a lost execution restarts from scratch. */
   readonly checkpoint: CheckpointSpec | null;
 }

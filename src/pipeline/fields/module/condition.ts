@@ -23,7 +23,7 @@ export interface ConditionDraft {
   readonly span: Span;
 }
 
-interface If {
+export interface If {
   /** The expression of `if`, or null if the module runs when all its dependencies have succeeded. */
   readonly condition: string | null;
   /** The user's text, if `condition` was rewritten. It is '' if the user wrote no condition. */
@@ -60,7 +60,7 @@ export const conditionField = defineField({
   toJson: ({ condition }) => (condition === null ? {} : { if: condition }),
 });
 
-interface ContinueOnError {
+export interface ContinueOnError {
   /** Whether the run and the dependent modules continue if this module fails. */
   readonly continueOnError: boolean;
 }

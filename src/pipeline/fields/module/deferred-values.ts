@@ -32,7 +32,7 @@ const MINUTE_MS = 60_000;
 
 type OpenWords = Readonly<Partial<Record<OpenWord, string>>>;
 
-interface Deferred {
+export interface Deferred {
   /** Expressions, without `${{ }}`, whose values replace the placeholders of these keys. */
   readonly open?: OpenWords;
 }

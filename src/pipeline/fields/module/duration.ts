@@ -2,7 +2,7 @@ import { TIMEOUT_MS_MAX } from '../../limits.ts';
 import * as types from '../value-types.ts';
 import { defineField } from './field.ts';
 
-interface Estimate {
+export interface Estimate {
   /** The declared estimate of the running time, or 0 if there is none. */
   readonly durationMs: number;
 }

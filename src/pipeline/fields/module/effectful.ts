@@ -1,7 +1,7 @@
 import * as types from '../value-types.ts';
 import { defineField } from './field.ts';
 
-interface Effectful {
+export interface Effectful {
   /** Whether the module has side effects, and so must never run on two nodes at once. */
   readonly effectful: boolean;
 }

@@ -104,7 +104,7 @@ export const filesField = defineField({
   toJson: ({ files, action }) => (kindOfAction(action).hasFiles ? filesToJson(files) : {}),
 });
 
-interface OutputsOnFailure {
+export interface OutputsOnFailure {
   /** Whether artifacts are kept even if the module fails. */
   readonly outputsOnFailure: boolean;
 }

@@ -3,7 +3,7 @@ import * as types from '../value-types.ts';
 import { actionField, kindOfAction } from './action/action.ts';
 import { defineField } from './field.ts';
 
-interface Grace {
+export interface Grace {
   /** The time from SIGTERM to SIGKILL, or null for the default. */
   readonly graceMs: number | null;
 }

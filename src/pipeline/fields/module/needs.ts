@@ -5,22 +5,22 @@ import { quote, type Problems, type Span } from '../../text/problems.ts';
 import * as types from '../value-types.ts';
 import { defineField, type CompileContext } from './field.ts';
 
-interface Needs {
+export interface Needs {
   /** The modules that must succeed first, in the order written and without duplicates. */
   readonly needs: readonly string[];
 }
 
-interface After {
+export interface After {
   /** The modules that must finish first, with any result. */
   readonly after: readonly string[];
 }
 
-interface Together {
+export interface Together {
   /** Group names. When a module fails for good, the other modules of its groups are cancelled. */
   readonly together: readonly string[];
 }
 
-interface NeedSpans {
+export interface NeedSpans {
   /** The position of each name in `needs` and, once that is read, in `after`. */
   readonly needSpans: ReadonlyMap<string, Span>;
 }

@@ -47,7 +47,7 @@ const hedgeType = types.map({
 });
 const hedgeKeys = types.keyNames(hedgeType);
 
-interface Policy {
+export interface Policy {
   readonly policy: ModulePolicy;
 }
 

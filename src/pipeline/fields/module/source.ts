@@ -7,7 +7,7 @@ import type { Problems } from '../../text/problems.ts';
 import * as types from '../value-types.ts';
 import { defineField } from './field.ts';
 
-interface SourceFolder {
+export interface SourceFolder {
   /** The source directory that becomes the working directory: '' for the root, null for none. */
   readonly source: string | null;
 }

@@ -7,7 +7,7 @@ import { defineField } from './field.ts';
 
 export const DEFAULT_TIMEOUT_MS = 30 * 60_000;
 
-interface Timeout {
+export interface Timeout {
   /** The time limit of one attempt, or 0 for no limit. */
   readonly timeoutMs: number;
 }

@@ -36,7 +36,7 @@ export interface PipelineConcurrency {
   readonly queue: Concurrency['queue'];
 }
 
-interface ConcurrencyGroup {
+export interface ConcurrencyGroup {
   /** The group of which one run at a time is in progress, or null if runs do not wait. */
   readonly concurrency: PipelineConcurrency | null;
 }

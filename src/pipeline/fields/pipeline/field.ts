@@ -3,6 +3,7 @@
  * together. To add a key, write a field, list it in `registry.ts` and add the key to `builder.ts`.
  *
  * A field's hooks run in the order in which they are declared here. Each one is optional.
+ * Export the interfaces that `draft` and `read` return, because the published types name them.
  */
 import type { RunSpec } from '../../../core/cell/spec/types.ts';
 import type { Json } from '../../../records/json.ts';

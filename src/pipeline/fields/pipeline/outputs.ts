@@ -12,7 +12,7 @@ import { definePipelineField } from './field.ts';
 
 const FORM = '${{ modules.MODULE.outputs.NAME }}';
 
-interface Outputs {
+export interface Outputs {
   /**
    * The outputs that a pipeline which uses this one can read. Their expressions are rewritten from
    * `modules.NAME` to `needs.NAME`, as if they belonged to a module that depends on all others.

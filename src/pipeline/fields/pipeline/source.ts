@@ -10,7 +10,7 @@ import { definePipelineField, type CommonSource } from './field.ts';
 
 const FORM = '. (the folder of the pipeline), a path or a pattern in it, or a list of them';
 
-interface SourcePatterns {
+export interface SourcePatterns {
   /** The paths and patterns as written. The list is empty if the run has no source files. */
   readonly source: readonly string[];
 }

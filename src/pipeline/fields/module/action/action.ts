@@ -28,11 +28,11 @@ export type PipelineAction =
   | UsesAction
   | { readonly type: 'call'; readonly function: string };
 
-interface Action {
+export interface Action {
   readonly action: PipelineAction;
 }
 
-interface ActionDraft extends Action {
+export interface ActionDraft extends Action {
   /** The position of the value of `run`, `uses` or `call`. */
   readonly actionSpan: Span;
 }

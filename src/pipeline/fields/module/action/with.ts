@@ -23,7 +23,7 @@ export interface PartDraft {
   readonly given: WrittenValues;
 }
 
-interface Included {
+export interface Included {
   /** Set if the module is replaced by the modules of a reusable pipeline. */
   readonly part: PartDraft | undefined;
   readonly files: FilesDraft;

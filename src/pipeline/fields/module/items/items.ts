@@ -15,12 +15,12 @@ import { requiresOfItems, withRequires } from './item-requires.ts';
 import { combinations, isStoodFor, sourceOfParams, withFields } from './lists.ts';
 import { checkStrategy, strategyType } from './strategy.ts';
 
-interface Items {
+export interface Items {
   /** The list of items, or null if the module runs once. */
   readonly foreach: PipelineForeach | null;
 }
 
-interface ItemsDraft {
+export interface ItemsDraft {
   readonly foreach: ForeachDraft | undefined;
   /** Also true for an invalid list, so that uses of `item` are not reported as further problems. */
   readonly hasItems: boolean;
