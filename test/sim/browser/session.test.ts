@@ -101,7 +101,7 @@ test('a cluster as somebody has it: who leads, who votes, who is away, what runs
   assert.notEqual(after.leader, 4);
   assert.ok(
     after.happened.some(({ text }) =>
-      /^eider is not responding, so 2 modules are requeued/.test(text),
+      text.startsWith('eider is not responding, so 2 modules are requeued'),
     ),
   );
   assert.equal(after.runs[0]?.phase, 'succeeded');

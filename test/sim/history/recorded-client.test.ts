@@ -249,6 +249,6 @@ test('the command: exit codes 0, 2 and 12, and a text that says what is wrong [f
   writeFileSync(empty, '\n');
   assert.deepEqual(check(empty), {
     status: 2,
-    output: `${empty}: no operations, so nothing to check\n`,
+    output: `${empty}: the history contains no operations\n`,
   });
 });
