@@ -4,7 +4,7 @@ import type { Json } from '../../core/cell/spec/types.ts';
 import { Uploads } from '../../io/blobs/uploads.ts';
 import { cacheRoot } from '../../io/paths.ts';
 import { loadPipeline } from '../../pipeline/load.ts';
-import { isFileType } from '../../pipeline/files/param-files.ts';
+import { isFileType } from '../../pipeline/params/given-files.ts';
 import { putFiles, wantedFiles } from '../../pipeline/files/submit-files.ts';
 import { doorOf } from './blob.ts';
 import type { Client } from '../client/client.ts';

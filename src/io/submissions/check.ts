@@ -10,7 +10,7 @@ import { planWaves } from '../../core/plan/preview/waves.ts';
 import { isSkeinError, type SkeinError } from '../../errors.ts';
 import { compileRun } from '../../pipeline/compile/compile.ts';
 import type { Pipeline } from '../../pipeline/model.ts';
-import { isFileType } from '../../pipeline/files/param-files.ts';
+import { isFileType } from '../../pipeline/params/given-files.ts';
 import { withOverrides } from '../../pipeline/compile/policy.ts';
 import { wordsOf } from '../../records/module.ts';
 import { assumedTools, withoutTools } from '../capabilities/assumed-tools.ts';

@@ -36,5 +36,3 @@ export interface BlobPlace {
   /** What a blob lists. @throws SkeinError as `fetch`; BLOB_INVALID when it is no list of files */
   files(cid: string): Promise<readonly BlobFile[]>;
 }
-
-export { isFileType } from '../params/given-files.ts';
