@@ -1,0 +1,78 @@
+/** Checks the size of directories, the order of their layers, and that imports have no cycles. */
+import assert from 'node:assert/strict';
+import { globSync, readFileSync, statSync } from 'node:fs';
+import path from 'node:path';
+import test from 'node:test';
+
+const root = path.join(import.meta.dirname, '..');
+const FILES_PER_DIRECTORY_MAX = 30;
+
+/** Subdirectories, lowest first. A file may import only from its own layer and from lower ones. */
+const layers = {
+  'src/core/cell': ['spec', 'tables', 'state', 'rules', 'snapshot', 'merge'],
+  'src/io/executor': ['shared', 'process', 'workdir', 'hooks', 'drivers', 'supervisor', 'node'],
+  'src/pipeline': 'text expressions params fields files reusable check print compile import'.split(
+    ' ',
+  ),
+};
+
+function list(pattern: string): string[] {
+  return globSync(pattern, { cwd: root }).map((file) => file.replaceAll('\\', '/'));
+}
+
+/** The files that each source file imports, including type-only and dynamic imports. */
+const imports = new Map(
+  list('{src,sim,bench}/**/*.{ts,tsx}').map((file) => [
+    file,
+    Array.from(
+      readFileSync(path.join(root, file), 'utf8').matchAll(/(?:from |import[ (])'(\.[^']+)'/g),
+      ([, target = '']) => path.posix.join(path.posix.dirname(file), target),
+    ),
+  ]),
+);
+
+function cyclesIn(graph: ReadonlyMap<string, readonly string[]>): string[] {
+  const cycles: string[] = [];
+  const visited = new Set<string>();
+  const visit = (file: string, chain: readonly string[]): void => {
+    if (chain.includes(file)) cycles.push([...chain.slice(chain.indexOf(file)), file].join(' → '));
+    if (visited.has(file)) return;
+    visited.add(file);
+    for (const target of graph.get(file) ?? []) visit(target, [...chain, file]);
+  };
+  for (const file of graph.keys()) visit(file, []);
+  return cycles;
+}
+
+test('the cycle finder reports a cycle and ignores a diamond', () => {
+  const diamond = { a: ['b', 'c'], b: ['d'], c: ['d'] };
+  assert.deepEqual(cyclesIn(new Map(Object.entries(diamond))), []);
+  assert.deepEqual(cyclesIn(new Map(Object.entries({ ...diamond, d: ['b'] }))), ['b → d → b']);
+});
+
+test('imports have no cycles', () => {
+  assert.ok([...imports.values()].flat().length > 1000);
+  assert.deepEqual(cyclesIn(imports), []);
+});
+
+test(`no directory in src has more than ${FILES_PER_DIRECTORY_MAX} files`, () => {
+  const files = list('src/**/*').filter((file) => statSync(path.join(root, file)).isFile());
+  const large = [...Map.groupBy(files, (file) => path.posix.dirname(file))]
+    .filter(([, own]) => own.length > FILES_PER_DIRECTORY_MAX)
+    .map(([directory, own]) => `${directory}: ${own.length}`);
+  assert.deepEqual(large, []);
+});
+
+for (const [directory, order] of Object.entries(layers))
+  test(`imports in ${directory} point to lower layers`, () => {
+    const present = list(`${directory}/*/*.ts`).map((file) => file.split('/').at(-2));
+    assert.deepEqual(new Set(present), new Set(order));
+    const layerOf = (file: string): number =>
+      order.findIndex((layer) => file.startsWith(`${directory}/${layer}/`));
+    const upward = [...imports]
+      .filter(([file]) => layerOf(file) !== -1)
+      .flatMap(([file, targets]) =>
+        targets.filter((to) => layerOf(to) > layerOf(file)).map((to) => `${file} → ${to}`),
+      );
+    assert.deepEqual(upward, []);
+  });
