@@ -1,20 +1,26 @@
-/** Containers that a job has beside it, as `services` of a module. */
+/** Translates a job's service containers into a module's `services`. */
 import type { Plain } from './node.ts';
 
 export interface Container {
   readonly name: string;
-  /** Each a word, or several, as the shell reads them. */
+  /** Options for `docker run` as shell text. An entry may hold several words. */
   readonly options: readonly string[];
   readonly image: string;
   readonly args: readonly string[];
-  /** Variable for a free port. */
+  /** The name of an environment variable that receives a free port. */
   readonly port?: string | undefined;
 }
 
-/** Pulling an image takes its time. */
+/**
+ * The readiness timeout of a service container. It is long because the image may have to be pulled
+ * first.
+ */
 const READY_WITHIN = '5m';
 
-/** It is ready when it runs, and when it has a check of its own, once that succeeds. */
+/**
+ * Returns a service that runs the container. The service is ready when the container's health check
+ * passes or, without a health check, as soon as the container is running.
+ */
 export function serviceOf({ name, options, image, args, port }: Container): Plain {
   const id = `.${name}.cid`;
   const hasCheck = options.some((option) => /--health-cmd\b/.test(option));
@@ -27,7 +33,7 @@ export function serviceOf({ name, options, image, args, port }: Container): Plai
   };
 }
 
-/** A name that a service may have. */
+/** Converts a container name into a valid service name. */
 export function serviceName(name: string): string {
   return name.replaceAll(/[^\w.-]+/g, '-').replaceAll(/^[-.]+|-+$/g, '') || 'service';
 }

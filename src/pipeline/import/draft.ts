@@ -1,9 +1,9 @@
-/** A pipeline file as it is put together: keys in order, with comments between them. */
+/** Builds the YAML of an imported pipeline: ordered keys with comments between them. */
 import { stringify } from 'yaml';
 import { escapeControls, hasControls } from '../../terminal/sanitize.ts';
 import type { Plain } from './node.ts';
 
-/** Lists and maps up to this length stand on one line. */
+/** Lists and maps of up to this many characters are written on one line, in flow style. */
 const FLOW_LENGTH_MAX = 100;
 
 interface Entry {
@@ -17,7 +17,7 @@ export class Draft {
   readonly #lead: string[] = [];
   #comments: string[] = [];
 
-  /** Nothing is written for undefined, and for an empty list or map. */
+  /** Appends a key. Does nothing if the value is undefined, an empty list or an empty map. */
   set(key: string, value: Plain | Draft | undefined): this {
     if (value === undefined || isEmpty(value)) return this;
     this.#entries.push({ key, value, comments: this.#comments });
@@ -25,19 +25,19 @@ export class Draft {
     return this;
   }
 
-  /** Stands above what is set next, or at the end. */
+  /** Adds comments above the next key, or at the end if no key follows. */
   comment(...texts: readonly string[]): this {
     this.#comments.push(...texts);
     return this;
   }
 
-  /** Stands above all that is there, below what came to stand there before. */
+  /** Adds comments above the first key, after those of earlier `lead` calls. */
   lead(...texts: readonly string[]): this {
     this.#lead.push(...texts);
     return this;
   }
 
-  /** All that another one has. */
+  /** Appends all keys and comments of another draft. */
   append(other: Draft): this {
     this.comment(...other.#lead);
     for (const { key, value, comments } of other.#entries)
@@ -49,14 +49,15 @@ export class Draft {
     return this.#entries.length + this.#comments.length + this.#lead.length === 0;
   }
 
-  /** How many keys the value of this one has. */
+  /** Returns the number of keys in the nested draft under `key`, or 0 if there is none. */
   count(key: string): number {
     const value = this.#entries.find((entry) => entry.key === key)?.value;
     return value instanceof Draft ? value.#entries.length : 0;
   }
 
   toYaml(): string {
-    // Control characters occur only in comments and within double quotes.
+    // Escaping the whole text is safe, because control characters occur only in comments and
+    // double-quoted strings.
     return escapeControls(`${this.#lines('').join('\n')}\n`);
   }
 
@@ -97,10 +98,11 @@ function entryLines(key: string, value: Plain, indent: string): string[] {
   return [start, ...(value as readonly Plain[]).map((each) => `${inner}- ${flow(each)}`)];
 }
 
-/** Text of several lines, below its key. */
+/** Formats multi-line text as a YAML block scalar. */
 function block(text: string, indent: string): string {
   const body = text.replace(/\n+$/, '');
-  // What a block of lines cannot hold as it is.
+  // A block scalar cannot preserve control characters or a leading newline, so fall back to a
+  // quoted string.
   if (/[^\n\t\P{C}]|^\n/u.test(body) || hasControls(body)) return JSON.stringify(text);
   return `${body.startsWith(' ') ? '|2' : '|'}\n${body.replaceAll(/^(?=.)/gm, `${indent}  `)}`;
 }
@@ -112,7 +114,7 @@ function flow(value: Plain): string {
   return entries.length === 0 ? '{}' : `{ ${entries.join(', ')} }`;
 }
 
-/** As it may stand anywhere, also within brackets. */
+/** Formats a scalar so that it is valid anywhere in YAML, including inside flow collections. */
 function scalar(value: string | number | boolean | null): string {
   if (
     typeof value === 'string' &&
@@ -130,5 +132,5 @@ function scalar(value: string | number | boolean | null): string {
   return text.includes('\n') || hasControls(text) ? JSON.stringify(value) : text;
 }
 
-/** Words that readers of YAML 1.1 take for something else than text. */
+/** Words that YAML 1.1 parsers read as a boolean or null unless they are quoted. */
 const yamlWords = new Set(['true', 'false', 'null', 'yes', 'no', 'on', 'off', 'y', 'n']);

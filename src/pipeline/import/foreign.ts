@@ -1,4 +1,7 @@
-/** Workflows that people wrote for another system, as pipeline files. The format is told by what they hold. */
+/**
+ * Converts GitHub Actions, GitLab CI and Argo workflows into pipeline files. The format is detected
+ * from the content.
+ */
 import { SkeinError } from '../../errors.ts';
 import type { InputNode } from '../text/input.ts';
 import { PIPELINE_FILE_BYTES_MAX } from '../limits.ts';
@@ -30,7 +33,10 @@ const formats: readonly Format[] = [
 const UNDERSTOOD =
   'workflows of GitHub Actions, GitLab CI and Argo, and recorded ones (WfFormat 1.0 to 1.6)';
 
-/** Whether an engine recorded it: JSON, and none of the words of the others. */
+/**
+ * Whether the text looks like a recorded workflow (WfFormat): JSON without the typical keys of the
+ * other formats.
+ */
 export function isRecorded(text: string): boolean {
   return (
     /^\s*[{[]/.test(text) && !/"(?:apiVersion|jobs|stages|script)"\s*:/.test(text.slice(0, 65_536))
@@ -38,20 +44,20 @@ export function isRecorded(text: string): boolean {
 }
 
 export interface ImportedFile {
-  /** As it was read. */
+  /** The path of the workflow file that was read. */
   readonly file: string;
-  /** Of the pipeline, as others name it in `uses`; '' for the one that was asked for. */
+  /** The file name under which `uses` refers to this pipeline. Empty for the main pipeline. */
   readonly name: string;
   readonly format: string;
-  /** A pipeline file. */
+  /** The text of the generated pipeline file. */
   readonly yaml: string;
   readonly modules: number;
-  /** What it does not say. */
+  /** Notes on everything that could not be converted. */
   readonly notes: readonly ImportNote[];
 }
 
 /**
- * @returns the pipeline, and behind it those that it uses as parts.
+ * Converts a workflow. Returns the main pipeline, followed by the reusable pipelines that it uses.
  * @throws SkeinError PIPELINE_INVALID
  */
 export function importPipeline(text: string, file: string, readBeside: ReadBeside): ImportedFile[] {
@@ -61,7 +67,8 @@ export function importPipeline(text: string, file: string, readBeside: ReadBesid
     if (!found.has(beside)) {
       const content = readBeside(beside);
       if (content === undefined) return undefined;
-      // A workflow that uses itself is named by whoever checks the pipeline.
+      // Register the file first, so that a workflow that uses itself does not recurse forever.
+      // Pipeline validation reports the cycle later.
       found.set(beside, undefined);
       found.set(beside, { ...importOne(content, beside, readBeside, readPart), name });
     }
@@ -107,7 +114,7 @@ function importOne(
         .join('\n'),
     );
   for (const other of roots)
-    // What stands above a file of GitLab names its inputs, which have their defaults.
+    // A GitLab `spec` header only declares inputs, whose defaults have already been substituted.
     if (other !== root && !has(other, 'spec'))
       notes.add(other, 'another document of this file', 'import it as a file of its own');
   return {

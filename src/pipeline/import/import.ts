@@ -1,4 +1,4 @@
-/** `pipeline import`: what another engine recorded becomes a pipeline file. */
+/** Converts a recorded workflow (WfFormat) into a pipeline file for `skein pipeline import`. */
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import { PIPELINE_FILE_BYTES_MAX, TIMEOUT_MS_MAX } from '../limits.ts';
 import { quote } from '../text/problems.ts';
@@ -9,25 +9,33 @@ import { readWfFormat, type RecordedWorkflow } from './wf-format.ts';
 import { writePipeline } from './write-pipeline.ts';
 
 export interface ImportOptions {
-  /** As messages name it. */
+  /** The file name to show in messages. */
   readonly file: string;
-  /** Factor on recorded run times. @default 1 */
+  /**
+   * The factor by which recorded run times are multiplied.
+   * @default 1
+   */
   readonly scale?: number;
-  /** Modules keep their cores busy in place of sleeping. @default false */
+  /**
+   * Whether modules keep their cores busy instead of sleeping.
+   * @default false
+   */
   readonly burn?: boolean;
 }
 
 export interface Imported {
   readonly workflow: RecordedWorkflow;
-  /** A pipeline file. */
+  /** The text of the generated pipeline file. */
   readonly yaml: string;
-  /** What somebody should know before believing the figures, one sentence each. */
+  /** Caveats about the imported run times, one sentence each. */
   readonly notes: readonly string[];
 }
 
 /**
- * @param text a workflow in WfFormat 1.0 to 1.6.
- * @throws SkeinError PIPELINE_INVALID with every problem, its place and what is allowed there; OPTION_INVALID for the scale.
+ * Converts a recorded workflow.
+ * @param text A workflow in WfFormat 1.0 to 1.6.
+ * @throws SkeinError PIPELINE_INVALID listing every problem with its location, or OPTION_INVALID if
+ * the scale is out of range.
  */
 export function importWorkflow(
   text: string,

@@ -1,4 +1,6 @@
-/** Reads values out of a parsed JSON document and keeps what is wrong with them, each with its path. */
+/**
+ * Reads typed values from a parsed JSON document and collects validation problems with their paths.
+ */
 import { PROBLEMS_MAX } from '../limits.ts';
 import { Problems, quote, type ProblemDetail } from '../text/problems.ts';
 import { pathText, placeOf, type JsonPath } from './json-place.ts';
@@ -8,7 +10,7 @@ export type JsonMap = Readonly<Record<string, unknown>>;
 
 export interface NumberBounds {
   readonly max: number;
-  /** What it counts, for messages. */
+  /** Describes the number in messages, for example "a number of seconds". */
   readonly unit: string;
 }
 
@@ -27,13 +29,16 @@ export class JsonFields {
     this.#text = text;
   }
 
-  /** @throws SkeinError PIPELINE_INVALID when the text is no JSON, with the place. */
+  /**
+   * Parses the document.
+   * @throws SkeinError PIPELINE_INVALID with the location of the syntax error.
+   */
   parse(): unknown {
     try {
       return JSON.parse(this.#text);
     } catch (error) {
       const fault = syntaxFault(this.#text) ?? { at: 0, allowed: 'JSON' };
-      // An empty text has no line 1 for a place to be in.
+      // An empty text has no first line to point at, so substitute a space.
       const problems = new Problems(this.#file, this.#text === '' ? ' ' : this.#text);
       const found =
         fault.at >= this.#text.length
@@ -77,7 +82,7 @@ export class JsonFields {
     return Array.isArray(value) ? (value as unknown[]) : this.#wrong(value, path, 'must be a list');
   }
 
-  /** undefined stays undefined; null counts as absent. */
+  /** Reads an optional string. Returns undefined if the key is absent or null. */
   text(map: JsonMap, key: string, path: JsonPath): string | undefined {
     const value = map[key];
     if (value === undefined || value === null || typeof value === 'string')
@@ -96,7 +101,9 @@ export class JsonFields {
     );
   }
 
-  /** A number from 0; absent and null are undefined. */
+  /**
+   * Reads an optional number between 0 and `max`. Returns undefined if the key is absent or null.
+   */
   amount(
     map: JsonMap,
     key: string,

@@ -1,10 +1,10 @@
 /**
- * Where in a JSON text a value stands. `JSON.parse` forgets it, and a parser that keeps places is twenty times slower:
- * so the place is looked for only when there is something to say about it.
+ * Locates a value in JSON text. `JSON.parse` discards positions, and a parser that keeps them is
+ * twenty times slower, so a position is looked up only when there is a problem to report.
  */
 import { NOWHERE, type Span } from '../text/problems.ts';
 
-/** Keys and positions from the root. */
+/** The map keys and list indexes that lead from the root to a value. */
 export type JsonPath = readonly (string | number)[];
 
 const space = /[ \t\r\n]*/y;
@@ -26,13 +26,13 @@ class Scanner {
     return found;
   }
 
-  /** The next sign that is no space, not consumed. */
+  /** Skips whitespace and returns the next character without consuming it. */
   peek(): string {
     this.match(space);
     return this.text[this.at] ?? '';
   }
 
-  /** Without recursion: a text may be nested deeper than the stack. */
+  /** Skips one value. It does not recurse, because deeply nested input could overflow the stack. */
   skipValue(): void {
     let depth = 0;
     do {
@@ -50,7 +50,10 @@ class Scanner {
     } while (depth > 0);
   }
 
-  /** Moves from the start of a map to the value of a key; the last one counts, as for `JSON.parse`. */
+  /**
+   * Moves from the start of a map to the value of `key`. If the key is repeated, the last one wins,
+   * as in `JSON.parse`.
+   */
   enterKey(key: string): boolean {
     let found = -1;
     this.at++;
@@ -78,7 +81,11 @@ class Scanner {
   }
 }
 
-/** @param text valid JSON. @returns the span of the value, or of the nearest map or list around it that exists. */
+/**
+ * Returns the span of the value at `path` or, if there is none, the start of its closest existing
+ * ancestor.
+ * @param text Must be valid JSON.
+ */
 export function placeOf(text: string, path: JsonPath): Span {
   const scanner = new Scanner(text);
   scanner.peek();
@@ -98,7 +105,7 @@ export function placeOf(text: string, path: JsonPath): Span {
   return { start, end: scanner.at };
 }
 
-/** `workflow.execution.tasks[3]`. */
+/** Formats a path for messages, for example `workflow.execution.tasks[3]`. */
 export function pathText(path: JsonPath): string {
   return path
     .map((step, i) => (typeof step === 'number' ? `[${step}]` : `${i === 0 ? '' : '.'}${step}`))

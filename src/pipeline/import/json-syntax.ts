@@ -1,8 +1,11 @@
-/** Where a text stops being JSON. `JSON.parse` says so for some faults only, and in words that differ between versions. */
+/**
+ * Locates the first syntax error in JSON text. `JSON.parse` reports a position only for some
+ * errors, and its messages differ between Node.js versions.
+ */
 
 export interface SyntaxFault {
   readonly at: number;
-  /** What could stand there. */
+  /** Describes the tokens that would be valid at this offset. */
   readonly allowed: string;
 }
 
@@ -30,7 +33,7 @@ const words: Readonly<Record<Expected, string>> = {
   nothing: 'nothing more',
 };
 
-/** @returns the first place at which no valid JSON goes on, or undefined for valid JSON. */
+/** Returns the first syntax error, or undefined if the text is valid JSON. */
 export function syntaxFault(text: string): SyntaxFault | undefined {
   const open: ('{' | '[')[] = [];
   let expected: Expected = 'value';

@@ -1,20 +1,31 @@
-/** Bounds on workflows that are imported. */
+/** Limits on imported workflows. */
 
-/** The cost of reading an included file or an action once more, in the steps of `work-limit.ts`. It allows 10,000 of them. */
+/**
+ * The work-limit steps (see `work-limit.ts`) charged each time an included file or local action is
+ * read. This allows 10,000 reads.
+ */
 export const STEPS_PER_INCLUDE = 10_000;
-/** The cost of writing out one script line, step or template, without its text. */
+/**
+ * The work-limit steps charged for expanding one script line, step or template, not counting its
+ * text.
+ */
 export const STEPS_PER_EXPANSION = 400;
-/** The cost of one character that is written out. It allows more text than a pipeline file can hold. */
+/**
+ * The work-limit steps charged per expanded character. This allows more text than fits in a
+ * pipeline file.
+ */
 export const STEPS_PER_CHARACTER = 2;
 
-/** Bytes of a recorded workflow. */
+/** The maximum size of a recorded workflow, in bytes. */
 export const WORKFLOW_FILE_BYTES_MAX = 256 * 1024 * 1024;
-/** Tasks of a recorded workflow: as many as a pipeline may have modules. */
+/**
+ * The maximum number of tasks in a recorded workflow. It equals the limit on modules in a pipeline.
+ */
 export const WORKFLOW_TASKS_MAX = 100_000;
-/** Factor on recorded run times. */
+/** The range of `--scale`, the factor by which recorded run times are multiplied. */
 export const SCALE_MIN = 1e-6;
 export const SCALE_MAX = 1e6;
-/** Cpu slots that one task may have recorded. */
+/** The maximum number of cores recorded for one task. */
 export const TASK_CORES_MAX = 4096;
-/** Memory that one task may have recorded, bytes. */
+/** The maximum memory recorded for one task, in bytes. */
 export const TASK_MEMORY_BYTES_MAX = 2 ** 50;

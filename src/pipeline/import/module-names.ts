@@ -1,8 +1,11 @@
-/** Names of modules for names that somebody else chose. */
+/** Converts the task IDs of a recorded workflow into module names. */
 import { isModuleName } from '../fields/module/name.ts';
 import { NAME_LENGTH_MAX } from '../limits.ts';
 
-/** A name that fits stays as it is; others lose what does not fit, and are numbered where they would meet another. */
+/**
+ * Returns a valid, unique module name for each ID. Valid IDs are kept. In the others, invalid
+ * characters become `_`, and a number is appended if names collide.
+ */
 export function moduleNames(ids: readonly string[]): string[] {
   const taken = new Set(ids.filter(isModuleName));
   return ids.map((id) => {

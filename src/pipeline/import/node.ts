@@ -1,4 +1,7 @@
-/** Short ways into what was read of another system's file. */
+/**
+ * Accessors for the parsed YAML of an imported workflow. They track which keys have been read, so
+ * that the rest can be reported as unsupported.
+ */
 import type { InputEntry, InputNode } from '../text/input.ts';
 import type { Span } from '../text/problems.ts';
 
@@ -7,10 +10,16 @@ export interface PlainMap {
   readonly [key: string]: Plain;
 }
 
-/** Keys that were asked for, by their place, which maps that are put together keep. What nobody asks for is told: `unread`. */
+/**
+ * The keys that have been read; `unread` returns the others. A key is identified by its span, which
+ * survives when maps are merged.
+ */
 const asked = new WeakSet<Span>();
 
-/** Entries of a map, those of `<<: [*a, *b]` with them. Looks at them only: what is used is read with `at` or `namedIn`. */
+/**
+ * Returns a map's entries, including those merged in with `<<: [*a, *b]`. Unlike `at` and
+ * `namedIn`, it does not mark them as read.
+ */
 export function entriesOf(node: InputNode | undefined): readonly InputEntry[] {
   if (node?.kind !== 'map') return [];
   const merged = node.entries.find(({ key }) => key === '<<')?.value;
@@ -21,19 +30,22 @@ export function entriesOf(node: InputNode | undefined): readonly InputEntry[] {
   return [...all.values()];
 }
 
-/** Entries of a map whose keys are names that its writer chose. */
+/** Returns the entries of a map whose keys are user-chosen names, and marks the keys as read. */
 export function namedIn(node: InputNode | undefined): readonly InputEntry[] {
   const entries = entriesOf(node);
   for (const { keySpan } of entries) asked.add(keySpan);
   return entries;
 }
 
-/** Whether there is such a key. It does not count as read. */
+/** Whether the map has a non-null value for `key`. Does not mark the key as read. */
 export function has(node: InputNode | undefined, key: string): boolean {
   return entriesOf(node).some((entry) => entry.key === key && !isNothing(entry.value));
 }
 
-/** The value under these keys, undefined where there is none. */
+/**
+ * Returns the value at a path of keys and marks those keys as read. Returns undefined if the value
+ * is missing or null.
+ */
 export function at(node: InputNode | undefined, ...keys: readonly string[]): InputNode | undefined {
   let found = node;
   for (const key of keys) {
@@ -48,14 +60,17 @@ function isNothing(node: InputNode): boolean {
   return node.kind === 'scalar' && node.value === null;
 }
 
-/** All below counts as read: it goes on as it is, or is told as a whole. */
+/**
+ * Marks a whole subtree as read, for values that are passed through unchanged or reported in a
+ * single note.
+ */
 export function taken<Node extends InputNode | undefined>(node: Node): Node {
   if (node?.kind === 'list') for (const item of node.items) taken(item);
   for (const { value } of namedIn(node)) taken(value);
   return node;
 }
 
-/** All text below, without reading any of it. */
+/** Returns the text of all scalars in a subtree without marking any key as read. */
 export function textBelow(node: InputNode): string {
   if (node.kind === 'list') return node.items.map(textBelow).join('\n');
   if (node.kind === 'map') return node.entries.map(({ value }) => textBelow(value)).join('\n');
@@ -63,11 +78,14 @@ export function textBelow(node: InputNode): string {
 }
 
 export interface Unread extends InputEntry {
-  /** Keys from the node that was looked at down to this one. */
+  /** The path of keys from the node passed to `unread` down to this entry. */
   readonly path: readonly string[];
 }
 
-/** Keys with a value that nobody has asked for. What stands below them is not named again. */
+/**
+ * Returns the keys with non-null values that have not been read. The children of an unread key are
+ * not listed separately.
+ */
 export function unread(node: InputNode | undefined, path: readonly string[] = []): Unread[] {
   if (node?.kind === 'list') return node.items.flatMap((item) => unread(item, path));
   return entriesOf(node).flatMap((entry) => {
@@ -86,13 +104,14 @@ export function textAt(
 
 export function textOf(node: InputNode | undefined): string | undefined {
   if (node?.kind !== 'scalar' || node.value === null) return undefined;
-  // Ids of 19 digits keep them; 3.10 is 3.1, as it is there.
+  // Numbers too large for a safe integer, such as 19-digit IDs, keep their source text. Others are
+  // normalised as in the source system, so 3.10 becomes 3.1.
   return typeof node.value === 'number' && Number.isSafeInteger(Math.trunc(node.value))
     ? String(node.value)
     : node.source;
 }
 
-/** A list, or what stands alone in place of one. */
+/** Returns the items of a list. A single value counts as a list of one item. */
 export function itemsOf(node: InputNode | undefined): readonly InputNode[] {
   if (node === undefined || (node.kind === 'scalar' && node.value === null)) return [];
   return node.kind === 'list' ? node.items : [node];

@@ -1,28 +1,31 @@
-/** What a pipeline cannot say of a file that is imported: each with its line, and what to do instead. */
+/**
+ * Collects notes on the features that an import could not convert, each with its line number and a
+ * suggested alternative.
+ */
 import type { InputNode } from '../text/input.ts';
 import { quote, type Span } from '../text/problems.ts';
 import { textOf, unread, type Unread } from './node.ts';
 import type { Sources } from './sources.ts';
 
 export interface ImportNote {
-  /** Where it is read from, '' for the file that was asked for. */
+  /** The included file that the note refers to, or '' for the main workflow file. */
   readonly file: string;
-  /** In that file, from 1. */
+  /** The line number in that file, starting at 1. */
   readonly line: number;
   readonly what: string;
   readonly instead: string;
 }
 
 /**
- * What to do in place of a key, by its path (`steps.with`) or the end of it. A function gets the value, and gives
- * undefined where that asks for what is so anyway.
+ * Suggested alternatives for unsupported keys, by key path (`steps.with`) or a suffix of it. A
+ * function receives the key's value and returns undefined if no note is needed.
  */
 export type Hints = Readonly<Record<string, string | ((value: InputNode) => string | undefined)>>;
 
-/** A hint for keys that ask for nothing that would be missed. */
+/** The hint for a key that can be ignored without a note. */
 export const nothing = (): undefined => undefined;
 
-/** A hint that only counts for other values than these. */
+/** Returns a hint that produces a note unless the key's value matches `usual`. */
 export function unless(usual: RegExp, instead: string): (value: InputNode) => string | undefined {
   return (value) => (usual.test(textOf(value) ?? '?') ? undefined : instead);
 }
@@ -36,7 +39,10 @@ export class Notes {
     this.#sources = sources;
   }
 
-  /** @returns the same as text for a comment, what to do only the first time. */
+  /**
+   * Records a note and returns it as the text of a comment. The comment includes `instead` only the
+   * first time that suggestion is made.
+   */
   add({ span }: { readonly span: Span }, what: string, instead: string): string {
     const { file, line } = this.#sources.placeOf(span.start);
     const note = { file, line, what: oneLine(what), instead: oneLine(instead) };
@@ -46,7 +52,10 @@ export class Notes {
     return `${file === '' ? '' : `${oneLine(file)}, `}line ${line}: ${note.what}${isTold ? '' : `: ${note.instead}`}`;
   }
 
-  /** Tells of every key below that nobody has read. To be asked when all else was read. */
+  /**
+   * Adds a note for every unread key under `node`. Call it only after all supported keys have been
+   * read.
+   */
   unread(node: InputNode | undefined, hints: Hints, within = ''): string[] {
     return unread(node).flatMap((entry) => {
       const hint = hintOf(entry, hints);
@@ -58,7 +67,7 @@ export class Notes {
     });
   }
 
-  /** In the order of the files. */
+  /** Returns all notes: those of the main file first, and otherwise ordered by line. */
   all(): ImportNote[] {
     return [...this.#all.values()].toSorted(
       (a, b) => Number(a.file !== '') - Number(b.file !== '') || a.line - b.line,
@@ -74,7 +83,10 @@ function hintOf({ path }: Unread, hints: Hints): Hints[string] {
   return hints['*'] ?? 'there is no word for it';
 }
 
-/** Text of a file within one line of another, where it is no expression. */
+/**
+ * Makes workflow text safe to quote in a one-line note or comment: disarms `${{ }}` expressions,
+ * collapses whitespace and truncates long text.
+ */
 export function oneLine(text: string): string {
   const plain = text
     .toWellFormed()

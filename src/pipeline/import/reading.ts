@@ -1,15 +1,21 @@
-/** What whoever reads a format gets beside the file. */
+/** The context that is passed to the importer of each workflow format. */
 import type { Notes } from './notes.ts';
 import type { Sources } from './sources.ts';
 
-/** Imports a file of the same repository. @returns undefined where there is none. */
+/**
+ * Imports another workflow of the same repository as a reusable pipeline. Returns undefined if the
+ * file does not exist.
+ */
 export type ReadPart = (
   file: string,
 ) => { readonly name: string; readonly hasSource: boolean } | undefined;
 
 export interface Reading {
   readonly notes: Notes;
-  /** Other files of the repository, for what stands in them to take a place in this one. */
+  /**
+   * Reads other files of the repository whose content is inlined, such as includes and local
+   * actions.
+   */
   readonly sources: Sources;
   readonly readPart: ReadPart;
 }

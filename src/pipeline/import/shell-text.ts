@@ -1,19 +1,21 @@
-/** Commands put together from parts: quotes, and steps that leave nothing behind for the next. */
+/** Helpers for building shell commands: quoting, and isolating steps from each other. */
 import { hasExpression, parseTemplate } from '../expressions/syntax.ts';
 
-/** One word of a shell, whatever the text holds. */
+/** Quotes arbitrary text as a single shell word. */
 export function word(text: string): string {
   return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`;
 }
 
-/** Text within double quotes. */
+/** Escapes text for use inside shell double quotes. */
 export function withinDouble(text: string): string {
   return text.replaceAll(/[\\"$`]/g, String.raw`\$&`);
 }
 
 /**
- * A script of another language as a part of a command: in a file, where the shell puts the values of expressions.
- * @param form the command, with `{0}` for the file. @param quoted gives text with expressions as between double quotes.
+ * Returns shell text that writes a script to a file with a here-document, runs it and removes the
+ * file. The shell substitutes the values of expressions.
+ * @param form The interpreter command, with `{0}` in place of the file.
+ * @param quoted Escapes text with expressions for use inside double quotes.
  */
 export function hereScript(
   form: string,
@@ -27,7 +29,7 @@ export function hereScript(
   return `cat > ${file} <<${end}\n${body}\nEND_OF_STEP\n${form.replaceAll('{0}', file)}\nrm ${file}`;
 }
 
-/** Indents lines where no text of several lines would change by it. */
+/** Indents shell text, unless that could change a here-document or a multi-line string. */
 export function indented(text: string): string {
   const isPlain = !text.includes('<<') && text.split('\n').every(hasWholeQuotes);
   return isPlain ? text.replaceAll(/^(?=.)/gm, '  ') : text;
@@ -37,7 +39,10 @@ function hasWholeQuotes(line: string): boolean {
   return line.split("'").length % 2 === 1 && line.split('"').length % 2 === 1;
 }
 
-/** Whether a command could change folder, variables or options for what follows, or end it. */
+/**
+ * Whether a command might exit the shell or change its directory, variables or options. Such a step
+ * must run in a subshell.
+ */
 export function leavesTraces(command: string): boolean {
   return /(?:^|[\s;&|({])(?:cd|pushd|popd|exit|exec|set|shopt|export|unset|source|trap|alias|umask|eval|return|\.)(?=[\s;]|$)|^\s*\w+\+?=|\(\)\s*\{/m.test(
     command,
@@ -48,7 +53,10 @@ export function group(command: string): string {
   return `(\n${indented(command)}\n)`;
 }
 
-/** Expressions become variables, which nobody reads in single quotes: those are closed around them. */
+/**
+ * Closes and reopens single quotes around each expression. Expressions become shell variables,
+ * which are not expanded inside single quotes.
+ */
 export function outOfSingleQuotes(command: string): string {
   if (!hasExpression(command)) return command;
   const scan = new QuoteScan();
@@ -64,9 +72,9 @@ export function outOfSingleQuotes(command: string): string {
     .join('');
 }
 
-/** Follows quotes, comments and `$( )` through a command. */
+/** Tracks quotes, comments and `$( )` while scanning a shell command. */
 export class QuoteScan {
-  /** Innermost last: a quote, or `(` of a substitution. */
+  /** The stack of open quotes and `(` of command substitutions, innermost last. */
   readonly #open: string[] = [];
   #isComment = false;
 

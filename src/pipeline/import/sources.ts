@@ -1,4 +1,7 @@
-/** The texts that an import reads: the file itself, and those of the same repository that it takes parts from. */
+/**
+ * Reads and parses the files of an import: the main workflow and the files that it includes from
+ * the same repository.
+ */
 import { isSkeinError } from '../../errors.ts';
 import { readText, type InputEntry, type InputNode } from '../text/input.ts';
 import { PIPELINE_FILE_BYTES_MAX } from '../limits.ts';
@@ -7,15 +10,20 @@ import { chargePipeline } from '../work-limit.ts';
 import { STEPS_PER_INCLUDE } from './limits.ts';
 import { documentsOf, withIndentedQuotes, withoutReferences } from './yaml-of-others.ts';
 
-/** Text of a file by its path in the repository, undefined where there is none. */
+/**
+ * Returns the text of a file, given its path in the repository, or undefined if it does not exist.
+ */
 export type ReadBeside = (file: string) => string | undefined;
 
-/** What all of them may have together. */
+/** The maximum number of files that one workflow may include. */
 const FILES_MAX = 100;
 
 export class Sources {
   readonly #readBeside: ReadBeside;
-  /** Places in a text begin where those of the text before it end. */
+  /**
+   * The files read so far. They share one range of offsets: each file starts at `from`, just after
+   * the previous file ends.
+   */
   readonly #texts: { readonly from: number; readonly file: string; readonly problems: Problems }[] =
     [];
   readonly #known = new Map<string, InputNode | string>();
@@ -25,12 +33,19 @@ export class Sources {
     this.#readBeside = readBeside;
   }
 
-  /** @returns all documents. @throws SkeinError PIPELINE_INVALID */
+  /**
+   * Parses the main workflow file and returns all its YAML documents.
+   * @throws SkeinError PIPELINE_INVALID
+   */
   first(file: string, text: string): InputNode[] {
     return this.#read('', file, text);
   }
 
-  /** @param change is made to its text. @returns its last document, or why there is none. */
+  /**
+   * Parses another file of the repository. Returns its last YAML document, or a phrase that
+   * explains why it cannot be read.
+   * @param change Transforms the text before it is parsed.
+   */
   beside(file: string, change: (text: string) => string = (text) => text): InputNode | string {
     const text = this.#readBeside(file);
     if (text === undefined) return 'is not there';
@@ -70,12 +85,18 @@ export class Sources {
 }
 
 interface ReadTexts {
-  /** That the places are of. */
+  /**
+   * The text that the spans refer to. It differs from the original if quoted strings had to be
+   * re-indented.
+   */
   readonly text: string;
   readonly roots: InputNode[];
 }
 
-/** @throws SkeinError PIPELINE_INVALID */
+/**
+ * Parses all documents of a file. On a syntax error, tries again with quoted strings re-indented.
+ * @throws SkeinError PIPELINE_INVALID
+ */
 function readAll(file: string, text: string): ReadTexts {
   const problems = new Problems(file, text);
   const roots = rootsOf(text, problems);
@@ -105,7 +126,7 @@ function moved(node: InputNode, by: number): InputNode {
     if (each.kind === 'list') return { ...each, span, items: each.items.map(walk) };
     return { ...each, span };
   };
-  // What aliases share stays shared.
+  // Copy each node only once, so that nodes shared through YAML aliases stay shared.
   const walk = (each: InputNode): InputNode => {
     const known = seen.get(each) ?? make(each);
     seen.set(each, known);

@@ -1,8 +1,10 @@
 /**
- * Recorded workflows in WfFormat, the JSON of the WfCommons archive. Up to 1.4 a task carries all of itself and is
- * referred to by name; from 1.5 on its place in the graph stands under `specification`, what was measured of it under
- * `execution`, joined by id. Recordings are untidy, so only what the import needs is looked at, and only what would make
- * the graph or a duration wrong is refused.
+ * Reads recorded workflows in WfFormat, the JSON format of the WfCommons archive.
+ *
+ * Up to version 1.4, each task is a single object and is referred to by name. From 1.5, a task's
+ * edges are under `specification` and its measurements under `execution`, joined by ID. Real
+ * recordings are untidy, so only the fields that the import needs are read, and only errors that
+ * would make the graph or a duration wrong are rejected.
  */
 import { DURATION_MS_MAX } from '../../core/cell/spec/limits.ts';
 import { didYouMean, quote } from '../text/problems.ts';
@@ -12,13 +14,13 @@ import { pathText, type JsonPath } from './json-place.ts';
 import { TASK_CORES_MAX, TASK_MEMORY_BYTES_MAX, WORKFLOW_TASKS_MAX } from './limits.ts';
 
 export interface RecordedTask {
-  /** Unique; what others refer to. */
+  /** The unique ID by which other tasks refer to this task. */
   readonly id: string;
-  /** Positions, rising, each once. */
+  /** The indexes of the parent tasks, in ascending order and without duplicates. */
   readonly parents: readonly number[];
-  /** Undefined when nothing was recorded. */
+  /** Undefined if no run time was recorded. */
   readonly runtimeSeconds: number | undefined;
-  /** Undefined when nothing, or 0, was recorded. */
+  /** Undefined if the core count is 0 or was not recorded. */
   readonly cores: number | undefined;
   readonly memoryBytes: number | undefined;
 }
@@ -26,9 +28,9 @@ export interface RecordedTask {
 export interface RecordedWorkflow {
   readonly name: string;
   readonly schemaVersion: string;
-  /** The engine that ran it, '' when not told. */
+  /** The workflow engine that ran the workflow, or '' if it was not recorded. */
   readonly engine: string;
-  /** 0 when not told, as in generated workflows. */
+  /** The total run time, or 0 if it was not recorded, as in synthetic workflows. */
   readonly makespanSeconds: number;
   readonly tasks: readonly RecordedTask[];
 }
@@ -37,19 +39,22 @@ const VERSIONS = '1.0 to 1.6';
 const seconds = { max: DURATION_MS_MAX, unit: 'a number of seconds' };
 const CYCLE_SHOWN_MAX = 12;
 
-/** Numbers of one task, wherever they stand. */
+/** The measurements of one task. Their location in the document depends on the WfFormat version. */
 type Measured = Pick<RecordedTask, 'runtimeSeconds' | 'cores' | 'memoryBytes'>;
 
 interface Draft extends Measured {
   readonly id: string;
-  /** A second name that parents may be given by, where only one task has it. */
+  /** A second name by which edges may refer to this task, provided that no other task has it. */
   readonly alias: string | undefined;
   readonly parents: readonly string[];
   readonly children: readonly string[];
   readonly path: JsonPath;
 }
 
-/** @throws SkeinError PIPELINE_INVALID with every problem and its place. */
+/**
+ * Reads and validates a recorded workflow.
+ * @throws SkeinError PIPELINE_INVALID listing every problem with its location.
+ */
 export function readWfFormat(fields: JsonFields): RecordedWorkflow {
   const root = fields.map(fields.parse(), []);
   const workflow = root === undefined ? undefined : fields.map(root['workflow'], ['workflow']);
@@ -77,7 +82,10 @@ export function readWfFormat(fields: JsonFields): RecordedWorkflow {
   };
 }
 
-/** Absent in some files: then the form of the document decides, as it does for the versions between. */
+/**
+ * Reads and checks `schemaVersion`, which some files omit. The layout is detected from the
+ * document's shape, not from the version.
+ */
 function readVersion(root: JsonMap, fields: JsonFields): string {
   const value = root['schemaVersion'];
   const version =
@@ -105,7 +113,10 @@ function listOfTasks(value: unknown, path: JsonPath, fields: JsonFields): readon
   return [];
 }
 
-/** From 1.5 on. */
+/**
+ * Reads tasks in the layout of WfFormat 1.5 and later, which separates `specification` from
+ * `execution`.
+ */
 function splitTasks(workflow: JsonMap, execution: JsonMap, fields: JsonFields): Draft[] {
   const measured = new Map<string, Measured>();
   const executionPath: JsonPath = ['workflow', 'execution', 'tasks'];
@@ -157,7 +168,10 @@ function splitTasks(workflow: JsonMap, execution: JsonMap, fields: JsonFields): 
   return drafts;
 }
 
-/** Up to 1.4 (`jobs` up to 1.2). Some recordings name tasks by what they do, many alike: then the ids tell them apart. */
+/**
+ * Reads tasks in the layout of WfFormat 1.4 and earlier (called `jobs` up to 1.2). Tasks are
+ * identified by name, or by ID if only the IDs are unique.
+ */
 function wholeTasks(workflow: JsonMap, fields: JsonFields): Draft[] {
   const drafts = namedTasks(workflow, fields);
   const differ = (names: readonly (string | undefined)[]): boolean =>
@@ -246,7 +260,7 @@ function uniqueAliases(drafts: readonly Draft[]): Map<string, number> {
   return found;
 }
 
-/** Names become positions. An edge counts when either end tells of it. */
+/** Resolves task names to indexes. An edge exists if either the parent or the child lists it. */
 function joinTasks(drafts: readonly Draft[], fields: JsonFields): RecordedTask[] {
   const positions = new Map<string, number>();
   for (const [i, { id, path }] of drafts.entries()) {
@@ -297,7 +311,10 @@ function joinTasks(drafts: readonly Draft[], fields: JsonFields): RecordedTask[]
   }));
 }
 
-/** Takes away what has no parents left, again and again; what stays is on a cycle or behind one. */
+/**
+ * Reports a dependency cycle, if there is one. Tasks without remaining parents are removed
+ * repeatedly; any task left over is on a cycle or downstream of one.
+ */
 function refuseCycle(
   tasks: readonly RecordedTask[],
   drafts: readonly Draft[],

@@ -1,4 +1,7 @@
-/** Writes a recorded workflow as a pipeline file: each task takes as long, and asks for as much, as it was recorded to. */
+/**
+ * Writes a recorded workflow as a pipeline file in which each module has the recorded run time and
+ * resource requirements of its task.
+ */
 import { DEFAULT_TIMEOUT_MS } from '../fields/module/timeout.ts';
 import { NAME_LENGTH_MAX, TIMEOUT_MS_MAX } from '../limits.ts';
 import { formatDuration } from '../text/units.ts';
@@ -6,15 +9,18 @@ import { moduleNames } from './module-names.ts';
 import type { RecordedTask, RecordedWorkflow } from './wf-format.ts';
 
 export interface WriteOptions {
-  /** Factor on recorded run times. */
+  /** The factor by which recorded run times are multiplied. */
   readonly scale: number;
-  /** Keep the recorded cores busy, in place of sleeping. */
+  /** Whether modules keep the recorded number of cores busy instead of sleeping. */
   readonly burn: boolean;
-  /** What the workflow was read from, for the first line. */
+  /** The name of the workflow file, for the header comment. */
   readonly file: string;
 }
 
-/** Below it a module is done before a process is started. */
+/**
+ * Shorter run times become `true` instead of `sleep`, because starting a process takes longer than
+ * that.
+ */
 const SLEEP_STEP_SECONDS = 1e-6;
 
 export function writePipeline(workflow: RecordedWorkflow, options: WriteOptions): string {
@@ -53,10 +59,11 @@ function moduleLines(
     `  ${word(name)}:`,
     `    run: ${JSON.stringify(commandFor(seconds, burn ? Math.ceil(cores ?? 1) : 0))}`,
   ];
-  // 0 would mean "unknown", and the planner would take the average of the others.
+  // Write at least 1 ms: a duration of 0 means "unknown", and the planner would use the average of
+  // the other modules.
   if (runtimeSeconds !== undefined)
     lines.push(`    duration: ${Math.max(1, Math.round(seconds * 1000))}ms`);
-  // Twice the time it takes: a node may be slow, and must not be waited for in vain.
+  // Allow twice the run time: enough for a slow node, without waiting indefinitely for a stuck one.
   const timeoutMs = Math.ceil(Math.min(TIMEOUT_MS_MAX, seconds * 2000));
   if (timeoutMs > DEFAULT_TIMEOUT_MS) lines.push(`    timeout: ${timeoutMs}ms`);
   if (needs.length > 0) lines.push(`    needs: [${needs.map(word).join(', ')}]`);
@@ -68,7 +75,11 @@ function moduleLines(
   return lines;
 }
 
-/** @param busy loops that keep a core busy meanwhile. Plain POSIX shell: nodes need nothing else. */
+/**
+ * Returns a command that runs for `seconds`. It uses only the POSIX shell, so nodes need no other
+ * tools.
+ * @param busy The number of busy loops to run meanwhile, one per core.
+ */
 function commandFor(seconds: number, busy: number): string {
   if (seconds < SLEEP_STEP_SECONDS) return 'true';
   const time = String(Number(seconds.toFixed(6)));
@@ -77,7 +88,7 @@ function commandFor(seconds: number, busy: number): string {
   return `p=; ${loops} sleep ${time}; kill $p`;
 }
 
-/** Words that YAML 1.1 readers take for something else than a string. */
+/** Words that YAML 1.1 parsers read as a boolean or null unless they are quoted. */
 const yamlWords = new Set(['true', 'false', 'null', 'yes', 'no', 'on', 'off', 'y', 'n']);
 
 function word(text: string): string {

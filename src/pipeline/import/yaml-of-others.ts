@@ -1,6 +1,12 @@
-/** YAML as the readers of other systems take it. Lines stay where they are. */
+/**
+ * Preprocesses YAML that other CI systems accept but Skein's parser does not. Line numbers are
+ * preserved.
+ */
 
-/** Each document, with blanks in place of the others. */
+/**
+ * Splits a YAML stream into documents. Each result has the other documents blanked out, so offsets
+ * stay the same.
+ */
 export function documentsOf(text: string): string[] {
   const lines = text.split('\n');
   const starts = lines.flatMap((line, at) => (/^---(?:\s|$)/.test(line) ? [at] : []));
@@ -17,7 +23,10 @@ export function documentsOf(text: string): string[] {
     .filter((document) => /^\s*(?!---|#|\s)\S/m.test(document));
 }
 
-/** Text in quotes may go on at the beginning of a line there. */
+/**
+ * Indents the continuation lines of multi-line quoted strings. Other systems accept them without
+ * the indentation that YAML requires.
+ */
 export function withIndentedQuotes(text: string): string {
   let quote = '';
   let indent = 0;
@@ -35,7 +44,7 @@ export function withIndentedQuotes(text: string): string {
     .join('\n');
 }
 
-/** The quote that is open at the end of a line, '' for none. */
+/** Returns the quote character that is still open at the end of a line, or '' if there is none. */
 function quoteAfter(line: string, before: string): string {
   let quote = before;
   for (let at = 0; at < line.length; at++) {
@@ -50,7 +59,10 @@ function quoteAfter(line: string, before: string): string {
   return quote;
 }
 
-/** `!reference [JOB, KEY]` of GitLab, the only tag among these formats, is a list whose items say enough. */
+/**
+ * Blanks out GitLab's `!reference` tag, the only YAML tag in the supported formats. The remaining
+ * `[JOB, KEY]` list is enough to recognise the reference.
+ */
 export function withoutReferences(text: string): string {
   return text.replaceAll(
     /(?<=^[^#'"\n]*(?:- |: |\[|, ) *|^\s*)!reference(?=[ \t]*\[)/gm,

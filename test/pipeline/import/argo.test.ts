@@ -1,4 +1,6 @@
-/** Goal: the tasks of an Argo workflow become modules, with templates and parameters written out. */
+/**
+ * Tests that the tasks of an Argo workflow become modules, with templates and parameters expanded.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { execute, importWritten } from './written.ts';

@@ -1,4 +1,7 @@
-/** Goal: a workflow that cannot be imported says what is wrong, where, and what is allowed there; whatever it holds. */
+/**
+ * Tests that every invalid recorded workflow is rejected with the problem, its location and the
+ * allowed values.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import fc from 'fast-check';
@@ -139,7 +142,7 @@ const base = JSON.parse(
   ]),
 ) as unknown;
 
-/** Every path in a value. */
+/** Returns the path of a JSON value and of every value nested in it. */
 function pathsOf(
   value: unknown,
   path: readonly (string | number)[] = [],
@@ -177,7 +180,8 @@ test('any value in any place is either imported into a pipeline that loads, or r
         } catch (error) {
           if (!isSkeinError(error)) throw error;
           assert.equal(error.code, 'PIPELINE_INVALID');
-          // A task that takes too long for this scale is named, and its place is right.
+          // The only error without a list of located problems is the one for a task that runs too
+          // long. It names the task instead.
           if (error.data['problems'] === undefined)
             assert.match(error.message, /task `.+` takes .+; a module takes at most/);
           for (const { line, column } of (error.data['problems'] ?? []) as Problem[])

@@ -1,4 +1,7 @@
-/** Goal: what workflows keep by key is kept here, too, and what lies in the home of a user comes into the work folder. */
+/**
+ * Tests that imported workflows keep their dependency caches, and that caches in the home directory
+ * move into the working directory.
+ */
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import test, { type TestContext } from 'node:test';

@@ -1,4 +1,7 @@
-/** Goal: every recorded workflow at hand becomes a pipeline that is accepted, with the graph and the run times that others counted in it. */
+/**
+ * Tests that every recorded workflow in the fixtures becomes a valid pipeline whose graph and run
+ * times match the reference figures.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { outline } from '../../../src/core/plan/preview/schedule.ts';
@@ -18,7 +21,8 @@ test(
           spec.modules.reduce((sum, { needs }) => sum + needs.length, 0),
           reference.edges,
         );
-        // Declared durations are whole milliseconds, and at least one.
+        // Durations are rounded to whole milliseconds, with a minimum of 1, so allow 1 ms per
+        // module.
         const slackMs = spec.modules.length;
         const sumMs = spec.modules.reduce((sum, { durationMs }) => sum + durationMs, 0);
         assert.ok(
@@ -53,7 +57,7 @@ test('the same workflow in schema 1.3, 1.4 and 1.5 is the same pipeline', { skip
     ].map((name) => imported(readFixture(name))),
   );
   assert.deepEqual(old?.spec, newer?.spec);
-  // Kilobytes of 1.3 are thousands of bytes, as 1.4 and 1.5 say themselves.
+  // A kilobyte in version 1.3 is 1,000 bytes, as the byte counts in the 1.4 and 1.5 files confirm.
   assert.deepEqual(
     old?.spec.modules.map(({ requires }) => requires.memory),
     recent?.spec.modules.map(({ requires }) => requires.memory),

@@ -1,4 +1,7 @@
-/** Goal: a workflow of GitHub Actions becomes a pipeline that does the same, and what it cannot do is told with its line. */
+/**
+ * Tests that a GitHub Actions workflow becomes an equivalent pipeline, and that unsupported
+ * features are reported with their line numbers.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { execute, importWritten } from './written.ts';

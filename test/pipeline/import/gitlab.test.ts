@@ -1,4 +1,7 @@
-/** Goal: a file of GitLab CI becomes a pipeline: stages are needs, and files go on to those behind. */
+/**
+ * Tests that a GitLab CI file becomes a pipeline in which stages are `needs` and artifacts reach
+ * downstream jobs.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { execute, importWritten } from './written.ts';
@@ -52,7 +55,7 @@ test('stages, extends, rules, matrix and artifacts', async (t) => {
     /if: "!\(startsWith\(params\.CI_COMMIT_TAG, 'v'\)\) && \(params\.CI_COMMIT_BRANCH == 'main' \|\| params\.run-release\)"/,
   );
   assert.match(module('tidy'), /if: always\(\)/);
-  // A release that is skipped holds nothing up there.
+  // In GitLab, a skipped `release` job does not block later stages.
   assert.match(module('report'), /if: "!failure\(\) && !cancelled\(\)"/);
   assert.deepEqual(
     notes.map((note) => note.split(':')[0]),

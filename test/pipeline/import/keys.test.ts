@@ -1,12 +1,15 @@
-/** Goal: nothing vanishes. Every key that the other systems know changes the pipeline, or stands in the list with its line. */
+/**
+ * Tests that no key is dropped silently: every key of the supported systems either changes the
+ * pipeline or is reported with its line number.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { importPipeline } from '../../../src/pipeline/import/foreign.ts';
 
-/** A file with a place for one more line. */
+/** Returns a workflow file with the given line inserted at a fixed position. */
 type Place = (line: string) => string;
 
-/** Lines for each place, each with one key. */
+/** For each position in a workflow file, the lines to try there. Each line sets one key. */
 type Words = readonly (readonly [name: string, place: Place, lines: readonly string[]])[];
 
 const beside: Readonly<Record<string, string>> = {
@@ -366,7 +369,7 @@ spec:
     - { name: other, container: { command: [date] } }
 `;
 
-/** Fields of Argo that are about Kubernetes. */
+/** Argo fields that only configure Kubernetes. */
 const ofKubernetes = [
   'affinity: {}',
   'automountServiceAccountToken: true',

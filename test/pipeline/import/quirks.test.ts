@@ -1,4 +1,4 @@
-/** Goal: each oddity that was met in recorded workflows is survived. One test an oddity. */
+/** Tests the irregularities found in real recorded workflows, one per test. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import test from 'node:test';
@@ -234,7 +234,8 @@ test('tasks that share a name are told apart by their ids; a parent that could b
     () => imported(old([...tasks, { name: 'x', id: 'ID5', parents: ['fetch'] }])),
     'PIPELINE_INVALID',
   );
-  // From 1.5 on names need not differ at all; one that does is understood as a parent.
+  // From version 1.5, names need not be unique. A name that is unique can still be used to refer to
+  // a parent.
   const split = {
     specification: { tasks: tasks.map(({ runtime: _runtime, ...task }) => task) },
     execution: { tasks: tasks.map(({ id, runtime }) => ({ id, runtimeInSeconds: runtime })) },
@@ -320,7 +321,8 @@ test('--burn: every recorded core is kept busy for the run time, and nothing is 
   for (const shell of ['bash -eo pipefail -c', 'sh -e -c']) {
     const [program = '', ...flags] = shell.split(' ');
     const started = performance.now();
-    // `times` tells of the shell's children only when they were waited for, which is also the proof that they ended.
+    // `times` counts only children that the shell has waited for, so a non-zero time also proves
+    // that the loops ended.
     const out = execFileSync(
       program,
       [...flags, `${burning}; for i in $p; do wait $i || true; done; times`],

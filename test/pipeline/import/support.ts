@@ -1,4 +1,4 @@
-/** Shared by the tests of this folder. */
+/** Helpers for the tests that import recorded workflows. */
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
@@ -29,7 +29,10 @@ export function references(): [string, Reference][] {
   );
 }
 
-/** One task of a document in WfFormat 1.5, both halves of it. */
+/**
+ * One task of a WfFormat 1.5 document, with the fields of both its `specification` and `execution`
+ * entries.
+ */
 export interface TaskInit {
   readonly id: string;
   readonly parents?: readonly string[];
@@ -37,7 +40,7 @@ export interface TaskInit {
   readonly [key: string]: unknown;
 }
 
-/** A document in WfFormat 1.5 (or another version with the same form). */
+/** Builds a document in the layout of WfFormat 1.5. */
 export function document(
   tasks: readonly TaskInit[],
   more: Readonly<Record<string, unknown>> = {},
@@ -64,7 +67,7 @@ export function document(
   });
 }
 
-/** Imports, and reads the result back as any other pipeline file. */
+/** Imports a recorded workflow, then loads and compiles the resulting pipeline. */
 export async function imported(
   text: string,
   options: Partial<ImportOptions> = {},
@@ -73,7 +76,7 @@ export async function imported(
   return { spec: await compileRun(await load(yaml)), yaml, notes };
 }
 
-/** Needs by name, for each module. */
+/** Returns the names of each module's dependencies, by module name. */
 export function needsOf({ modules }: RunSpec): Record<string, string[]> {
   return Object.fromEntries(
     modules.map(({ name, needs }) => [name, needs.map((need) => modules[need]?.name ?? '?')]),

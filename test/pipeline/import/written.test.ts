@@ -1,4 +1,7 @@
-/** Goal: files of other systems as they are in the world become pipelines that are valid, with commands that a shell reads. */
+/**
+ * Tests that real-world workflow files become valid pipelines whose commands are valid shell
+ * syntax.
+ */
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import path from 'node:path';

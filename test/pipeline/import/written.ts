@@ -1,4 +1,4 @@
-/** Shared by the tests of files that people wrote for other systems. */
+/** Helpers for the tests that import GitHub Actions, GitLab CI and Argo workflows. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync } from 'node:fs';
@@ -13,11 +13,14 @@ import { folderWith } from '../helpers.ts';
 
 export interface Written {
   readonly yaml: string;
-  /** `LINE what: instead` */
+  /** The import notes, each formatted as `LINE what: instead`. */
   readonly notes: readonly string[];
 }
 
-/** The first pipeline, when all of them together are valid. */
+/**
+ * Imports a workflow, validates the result together with its reusable pipelines, and returns the
+ * main pipeline.
+ */
 export async function importWritten(
   context: TestContext,
   text: string,
@@ -44,11 +47,11 @@ export async function importWritten(
 export interface Executed {
   readonly code: number | null;
   readonly printed: string;
-  /** What it wrote to SKEIN_OUTPUT. */
+  /** The text that the command wrote to `SKEIN_OUTPUT`. */
   readonly output: string;
 }
 
-/** Every command that the shell cannot read, with what it says. */
+/** Checks the syntax of every module's command with `bash -n`, and returns the errors. */
 export async function unreadable(yaml: string, folder: string): Promise<string[]> {
   const alone = yaml.replace('\nsource: .\n', '\n').replaceAll(/hashFiles\([^)]*\)/g, "'-'");
   const pipeline = await loadPipeline({ text: alone, file: path.join(folder, 'pipeline.yaml') });
@@ -63,7 +66,7 @@ export async function unreadable(yaml: string, folder: string): Promise<string[]
   });
 }
 
-/** Executes the command of a module as a node does, with its expressions evaluated. */
+/** Runs a module's command as a node would, with its expressions evaluated. */
 export async function execute(
   context: TestContext,
   yaml: string,
@@ -73,7 +76,7 @@ export async function execute(
     readonly env?: Readonly<Record<string, string>>;
   } = {},
 ): Promise<Executed> {
-  // The files beside it are for a node to bring.
+  // Remove `source`, because only a real node can provide the source files.
   const alone = yaml.replace('\nsource: .\n', '\n');
   const folder = await folderWith(context, { 'pipeline.yaml': alone, output: '' });
   const { env, modules, params } = await compileRun(

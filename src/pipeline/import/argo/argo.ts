@@ -1,4 +1,7 @@
-/** Argo Workflows: the tasks of the first template become modules, templates within it are written out. */
+/**
+ * Imports Argo Workflows. The tasks of the entrypoint template become modules, and nested templates
+ * are expanded inline.
+ */
 import type { InputNode } from '../../text/input.ts';
 import { Draft } from '../draft.ts';
 import { at, entriesOf, has, itemsOf, textAt, textOf, textsOf, type Plain } from '../node.ts';
@@ -14,7 +17,7 @@ export function isArgo(root: InputNode): boolean {
   return textOf(version)?.startsWith('argoproj.io/') === true && specOf(root) !== undefined;
 }
 
-/** Also of a CronWorkflow. */
+/** Returns the workflow spec. A CronWorkflow nests it under `spec.workflowSpec`. */
 function specOf(root: InputNode): InputNode | undefined {
   const spec = at(root, 'spec', 'workflowSpec') ?? at(root, 'spec');
   return has(spec, 'templates') || has(spec, 'workflowTemplateRef') ? spec : undefined;
@@ -97,7 +100,10 @@ function paramsOf(spec: InputNode): [string, Plain][] {
   });
 }
 
-/** What is said to the whole workflow; templates tell their own where they are used. */
+/**
+ * Reports unsupported workflow-level keys. The keys of a template are reported where the template
+ * is used.
+ */
 function restOf(root: InputNode, spec: InputNode, notes: Notes): string[] {
   const without = (node: InputNode, keys: readonly string[]): InputNode => ({
     kind: 'map',

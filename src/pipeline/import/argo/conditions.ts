@@ -1,22 +1,25 @@
-/** `depends` and `when` of Argo in the words of `if`. */
+/** Translates Argo's `depends` and `when` into `if` expressions. */
 import { literal } from '../../expressions/renaming.ts';
 
-/** The modules that a task has become: what comes after it needs the last ones. */
+/**
+ * The modules that an Argo task was expanded into. Downstream tasks depend on `ends`, the last of
+ * them.
+ */
 export interface Task {
   readonly ends: readonly string[];
-  /** It may be skipped, which frees what comes after it. */
+  /** Whether the task may be skipped. In Argo, a skipped task does not block downstream tasks. */
   readonly isConditional: boolean;
 }
 
 export interface Depends {
   readonly names: readonly string[];
-  /** undefined where it is enough that all of them have succeeded. */
+  /** The `if` expression, or undefined if all named tasks simply have to succeed. */
   readonly condition: string | undefined;
 }
 
 const tokens = /\s*(&&|\|\||!|\(|\)|[\w-]+(?:\.[A-Z]\w+)?|\S)/y;
 
-/** How a task must have ended, by the word behind its name. */
+/** Maps the suffix in `depends: TASK.Suffix` to the module results that satisfy it. */
 const results: Readonly<Record<string, readonly string[]>> = {
   Succeeded: ['success'],
   Failed: ['failure'],
@@ -28,7 +31,7 @@ const results: Readonly<Record<string, readonly string[]>> = {
   AllFailed: ['failure'],
 };
 
-/** @returns undefined for what is no such expression. */
+/** Translates a `depends` expression. Returns undefined if it names an unknown task or result. */
 export function readDepends(
   text: string,
   taskOf: (name: string) => Task | undefined,
@@ -66,7 +69,8 @@ export function readDepends(
 }
 
 function ended({ ends }: Task, allowed: readonly string[]): string {
-  // Of several modules one failure is enough; all of them must have succeeded.
+  // A task of several modules has failed if any module failed. Other results must hold for all of
+  // its modules.
   const joint = allowed.includes('failure') ? ' || ' : ' && ';
   const each = ends.map((end) => {
     const tests = allowed.map((result) => `${needOf(end)}.result == '${result}'`);
@@ -79,7 +83,10 @@ export function needOf(module: string): string {
   return /^[A-Za-z_][\w-]*$/.test(module) ? `needs.${module}` : `needs['${module}']`;
 }
 
-/** `{{item.kind}} == even`, of which the templates are expressions by now. @returns undefined where it cannot be said. */
+/**
+ * Translates a `when` condition such as `{{item.kind}} == even`. Its `{{…}}` tags must already have
+ * been converted to expressions. Returns undefined if the condition cannot be translated.
+ */
 export function readWhen(text: string): string | undefined {
   const result: string[] = [];
   const pattern =

@@ -1,4 +1,7 @@
-/** Artifacts and files with values: below the work folder, since other modules on the same machine have the same /tmp. */
+/**
+ * Translates Argo artifacts and parameter files. Their absolute paths are moved into the working
+ * directory, because modules on the same node share directories such as /tmp.
+ */
 import type { InputNode } from '../../text/input.ts';
 import { at, itemsOf, taken, textAt, type Plain } from '../node.ts';
 import type { Notes } from '../notes.ts';
@@ -9,9 +12,9 @@ import type { LeftFile } from './use.ts';
 
 export interface NamedFile {
   readonly name: string;
-  /** As the command has it. */
+  /** The path as written in the Argo template, usually absolute. */
   readonly path: string;
-  /** Below the work folder. */
+  /** The path after import, relative to the working directory. */
   readonly own: string;
   readonly node: InputNode;
 }
@@ -24,9 +27,11 @@ export function filesAt(node: InputNode, side: string, kind: string): NamedFile[
   });
 }
 
-/** A command with its paths below the work folder. */
+/**
+ * Rewrites the paths of `files` in a command so that they are relative to the working directory.
+ */
 export function withOwnPaths(command: string, files: readonly NamedFile[]): string {
-  // A longer path may begin with a shorter one.
+  // Replace longer paths first, because a shorter path may be a prefix of a longer one.
   return files
     .filter(({ path }) => path !== '')
     .toSorted((a, b) => b.path.length - a.path.length)
@@ -40,7 +45,7 @@ export function withOwnPaths(command: string, files: readonly NamedFile[]): stri
     );
 }
 
-/** `{{inputs.artifacts.NAME.path}}` in a text. */
+/** Replaces tags such as `{{inputs.artifacts.NAME.path}}` with the artifact's path. */
 export function withNamedPaths(text: string, kind: string, files: readonly NamedFile[]): string {
   return files.reduce(
     (result, { name, path }) => result.replaceAll(`{{${kind}.${name}.path}}`, path),
@@ -54,12 +59,16 @@ function escaped(text: string): string {
 
 export interface PlacedInputs {
   readonly inputs: Readonly<Record<string, string>>;
-  /** Lines that put them into place. */
+  /** Shell lines that put the input artifacts at the paths that the template expects. */
   readonly lines: readonly string[];
   readonly comments: readonly string[];
 }
 
-/** @param files what the template is given. @param textOf gives text with expressions. */
+/**
+ * Translates the input artifacts of a template into module inputs and shell lines.
+ * @param files The artifacts passed to the template, by name.
+ * @param textOf Converts Argo tags to expressions.
+ */
 export function placeInputs(
   wanted: readonly NamedFile[],
   files: ReadonlyMap<string, LeftFile>,
@@ -108,14 +117,17 @@ export function placeInputs(
   return { inputs, lines, comments };
 }
 
-/** An output is a file, or a folder that has its files under their paths. */
+/**
+ * Returns a shell line that copies an input to `to`. The input is either a single file or a
+ * directory that holds the files under their original paths.
+ */
 function copyOf(variable: string, { path, isMany }: LeftFile, to: string): string {
   const from = `"$${variable}"`;
   if (isMany) return `mkdir -p ${word(to)} && cp -r ${from}/. ${word(to)}`;
   return `if [ -d ${from} ]; then mkdir -p ${word(to)} && cp -r ${from}/${word(path)}/. ${word(to)}; else cp ${from} ${word(to)}; fi`;
 }
 
-/** A name that an output may have. */
+/** Converts an Argo artifact or parameter name into a valid output name. */
 export function outputName(name: string): string {
   return name.replaceAll(/[^\w-]/g, '-').replace(/^(?=[\d-])/, '_');
 }

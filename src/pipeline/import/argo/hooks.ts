@@ -1,4 +1,6 @@
-/** `onExit` and `hooks`: modules that are executed when others have ended. */
+/**
+ * Translates Argo's `onExit` and `hooks` into modules that run after other modules have finished.
+ */
 import type { InputNode } from '../../text/input.ts';
 import { at, itemsOf, namedIn, taken, textAt } from '../node.ts';
 import type { Notes } from '../notes.ts';
@@ -11,7 +13,11 @@ export interface Hook {
   readonly use: Use;
 }
 
-/** @param task after which they come. @param use where it is used, without a name for the whole workflow. */
+/**
+ * Returns the hooks of a task or of the whole workflow.
+ * @param task The task that the hooks run after.
+ * @param use The context of that task; its name is empty for the whole workflow.
+ */
 export function hooksOf(node: InputNode, task: Task, use: Use, notes: Notes): Hook[] {
   const exit = textAt(node, 'onExit');
   const hooks = namedIn(at(node, 'hooks')).flatMap(({ key, value }): Hook[] => {
@@ -57,7 +63,10 @@ const standing: Readonly<Record<string, string>> = {
   Error: 'failure()',
 };
 
-/** `workflow.status == "Failed"`, `steps["a"].status == "Succeeded"`. @returns undefined for what is asked while it runs. */
+/**
+ * Translates a hook expression such as `workflow.status == "Failed"` or `steps["a"].status ==
+ * "Succeeded"`. Returns undefined unless the expression tests for a final status.
+ */
 function conditionOf(expression: string, { ends }: Task, use: Use): string | undefined {
   const [, whose = '', sign = '', status = ''] =
     /^\s*(workflow|(?:tasks|steps)\S*)\.status\s*([=!]=)\s*["'](\w+)["']\s*$/.exec(expression) ??

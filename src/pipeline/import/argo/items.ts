@@ -1,4 +1,4 @@
-/** `withItems`, `withParam` and `withSequence`: lists for `foreach`. */
+/** Translates Argo's `withItems`, `withParam` and `withSequence` into `foreach` lists. */
 import { hasExpression } from '../../expressions/syntax.ts';
 import type { InputNode } from '../../text/input.ts';
 import { at, plainOf, textAt, textBelow, type Plain } from '../node.ts';
@@ -6,8 +6,11 @@ import { at, plainOf, textAt, textBelow, type Plain } from '../node.ts';
 const SEQUENCE_MAX = 10_000;
 
 /**
- * @param textOf gives text with expressions. @param defaults of parameters, which numbers may come from.
- * @returns a list, or one expression for it; undefined: once; `unknown` for numbers that only a run has.
+ * Returns the items that a task loops over: a list, or an expression that yields one. Returns
+ * undefined if the task has no loop, and `'unknown'` for a sequence that cannot be computed at
+ * import time.
+ * @param textOf Converts Argo tags to expressions.
+ * @param defaults Default values of the workflow parameters, which may supply a sequence's bounds.
  */
 export function itemsIn(
   node: InputNode,
@@ -56,7 +59,7 @@ function sequenceOf(node: InputNode, textOf: (written: string) => string): Plain
   return 'unknown';
 }
 
-/** `%02d`, `%04X`, with text around it. */
+/** Formats a number with a printf format such as `%02d` or `item-%04X`. */
 function formatted(format: string, value: number): string {
   return format.replace(
     /%(0?)(\d*)([dxX])/,

@@ -1,4 +1,4 @@
-/** A template that executes something, as the command and the limits of a module. */
+/** Translates an Argo `container` or `script` template into a module's command and limits. */
 import { outOfSingleQuotes, group, hereScript, word } from '../shell-text.ts';
 import type { InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
@@ -17,10 +17,13 @@ import {
 import { shellWord, textIn, withinTemplate } from './text.ts';
 import type { Use } from './use.ts';
 
-/** What is not there must not look as if it had gone well. */
+/**
+ * The command of a task that could not be imported. It fails, so that the missing work is not
+ * mistaken for a success.
+ */
 export const LEFT_OUT = 'echo "left out when this was imported" >&2; exit 1';
 
-/** What `textIn` has left as it was. */
+/** Matches Argo tags that `textIn` could not translate. */
 const UNKNOWN = /(?<!\$)\{\{(?:=|\s*(?:inputs|item|node|outputs|steps|tasks|workflow)\b)/;
 
 const KUBERNETES = 'it is about Kubernetes, which is not there';
@@ -65,7 +68,10 @@ export interface Leaf {
   readonly artifacts: readonly NamedFile[];
 }
 
-/** @param asked of `result` and `parameters`: what somebody asks for. */
+/**
+ * Translates one use of a `container` or `script` template.
+ * @param asked Which of the outputs `result` and `parameters` other tasks refer to.
+ */
 export function leafOf(
   template: InputNode,
   use: Use,
@@ -119,7 +125,7 @@ export function leafOf(
   return { module, run, artifacts };
 }
 
-/** What is a value of the other system's own making: asked of by nobody here. */
+/** Reports the keys of a template or task that the importer has not read. */
 export function leftOver(node: InputNode, notes: Notes): string[] {
   return notes.unread(node, hints);
 }
@@ -161,7 +167,10 @@ function withValues(
   ];
 }
 
-/** All of them as one value: each becomes a string, as long as it holds no quotes. */
+/**
+ * Returns a shell line that writes all output parameters as one JSON object. The values are not
+ * escaped, so they must not contain quotes.
+ */
 function parametersOf(files: readonly NamedFile[]): string {
   const form = files.map(({ name }) => `"${name}":"%s"`).join(',');
   return `printf 'parameters={${form}}\\n' ${files.map(({ own }) => `"$(cat ${word(own)})"`).join(' ')} >> "$SKEIN_OUTPUT"`;
@@ -191,7 +200,10 @@ function environmentOf(
   );
 }
 
-/** @returns undefined where the image decides. */
+/**
+ * Returns the container's command as shell text, or undefined if the container uses its image's
+ * entrypoint.
+ */
 function commandOf(container: InputNode, textOf: (written: string) => string): string | undefined {
   const command = textsOf(at(container, 'command'));
   const args = textsOf(at(container, 'args'));
@@ -210,7 +222,8 @@ function commandOf(container: InputNode, textOf: (written: string) => string): s
   if (!isScript) return all.map((each) => shellWord(textOf(each))).join(' ');
   const script = outOfSingleQuotes(textOf(all[2]!).trimEnd());
   const flags = all[1]!.replaceAll(/[cel-]/g, '');
-  // Such a shell goes on after a command that fails, unless it is told to end.
+  // Skein runs commands with `-eo pipefail`, whereas `sh -c` continues after a failed command
+  // unless it is given `-e`.
   const usual = !/[;\n|]/.test(script)
     ? ''
     : all[1]!.includes('e')
@@ -243,7 +256,7 @@ function setLimits(
       ...(memory === undefined
         ? {}
         : {
-            // 64Mi, 1G and 1000 are 64MiB, 1GB and 1000B here.
+            // Kubernetes quantities such as 64Mi, 1G and 1000 become 64MiB, 1GB and 1000B.
             memory: `${memory.endsWith('i') ? memory : memory.toUpperCase()}B`,
           }),
     })
@@ -255,7 +268,7 @@ function setLimits(
     );
 }
 
-/** A number is of seconds. */
+/** Converts an Argo duration, in which a bare number means seconds. */
 function durationOf(text: string): string {
   return /^\d+$/.test(text) ? `${text}s` : text;
 }
@@ -269,13 +282,14 @@ function retryOf(template: InputNode): Plain | undefined {
   const backoff = textAt(strategy, 'backoff', 'duration');
   const factor = textAt(strategy, 'backoff', 'factor');
   const cap = textAt(strategy, 'backoff', 'cap');
-  // A machine that is lost is no attempt, and the other policies are about that.
+  // OnError and OnTransientError retry infrastructure failures. They need no `retry`, because
+  // losing a node does not count as an attempt.
   if (strategy === undefined || limit === 0 || /^On(?:Transient)?Error$/.test(policy))
     return undefined;
   const attempts = Math.min(ATTEMPTS_MAX, Number.isNaN(limit) ? ATTEMPTS_MAX : limit + 1);
   return {
     attempts,
-    // Without one it is tried again at once.
+    // Argo retries immediately when no backoff is given.
     backoff: backoff === undefined ? '0s' : durationOf(backoff),
     ...(factor === undefined ? {} : { factor: Number(factor) }),
     ...(cap === undefined ? {} : { cap: durationOf(cap) }),

@@ -1,4 +1,7 @@
-/** Templates that start no container: those that a command can stand for. */
+/**
+ * Translates Argo templates that start no container but have a shell equivalent: `suspend` and
+ * `http`.
+ */
 import type { InputNode } from '../../text/input.ts';
 import { Draft } from '../draft.ts';
 import { at, entriesOf, itemsOf, taken, textAt } from '../node.ts';
@@ -8,7 +11,10 @@ import type { Use } from './use.ts';
 
 const words = new Set(['name', 'inputs', 'outputs', 'metadata']);
 
-/** @returns what it is where no command can stand for it. */
+/**
+ * Returns the module for a `suspend` or `http` template. For an unsupported template, returns the
+ * name of its kind.
+ */
 export function otherKind(
   template: InputNode,
   use: Use,

@@ -1,4 +1,4 @@
-/** Writes out templates: each use of one that executes something becomes a module. */
+/** Expands Argo templates. Each use of a template that runs a command becomes a module. */
 import type { InputNode } from '../../text/input.ts';
 import { PIPELINE_MODULES_MAX } from '../../limits.ts';
 import { quote } from '../../text/problems.ts';
@@ -18,19 +18,22 @@ import { otherKind } from './other-kinds.ts';
 import { textIn } from './text.ts';
 import { together, type LeftFile, type Task, type Use } from './use.ts';
 
-/** The cost of writing out one dependency of a task. */
+/** The work-limit steps charged for each dependency of an expanded task. */
 const STEPS_PER_NEED = 50;
 
 export class Templates {
   readonly modules = new Draft();
   readonly #templates: ReadonlyMap<string, InputNode>;
   readonly #notes: Notes;
-  /** Tasks whose printed text, or all of whose parameters at once, others ask for. */
+  /**
+   * The `TASK.outputs.result` and `TASK.outputs.parameters` references in the workflow. A module
+   * captures these outputs only if they are referenced.
+   */
   readonly #asked: ReadonlySet<string>;
   readonly #defaults: ReadonlyMap<string, string>;
   #count = 0;
 
-  /** @param defaults of the parameters of the workflow. */
+  /** @param defaults Default values of the workflow parameters. */
   constructor(spec: InputNode, notes: Notes, defaults: ReadonlyMap<string, string>) {
     this.#notes = notes;
     this.#defaults = defaults;
@@ -106,7 +109,10 @@ export class Templates {
     return this.#module(use, module, LEFT_OUT);
   }
 
-  /** Values and files that a template with tasks gives on from them. */
+  /**
+   * Resolves the output parameters and artifacts that a `dag` or `steps` template forwards from its
+   * tasks.
+   */
   #leftBy(template: InputNode, use: Use): Pick<Task, 'parameters' | 'files'> {
     const parameters = itemsOf(at(template, 'outputs', 'parameters')).map(
       (node): [string, string] => {
@@ -129,7 +135,10 @@ export class Templates {
     return { parameters: new Map(parameters), files: new Map(files) };
   }
 
-  /** `{{tasks.NAME.outputs.artifacts.NAME}}`, `{{inputs.artifacts.NAME}}` */
+  /**
+   * Resolves an artifact reference: `{{tasks.NAME.outputs.artifacts.NAME}}` or
+   * `{{inputs.artifacts.NAME}}`.
+   */
   #fileOf(written: string | undefined, use: Use, node: InputNode): LeftFile | undefined {
     const name = /^\s*(?:\{\{)?=?\s*([\w.-]+)\s*(?:\}\})?\s*$/.exec(written ?? '')?.[1] ?? '';
     const [, task = '', file = ''] =
@@ -146,7 +155,7 @@ export class Templates {
     return found;
   }
 
-  /** The tasks of a graph, each after those that it depends on. */
+  /** Expands the tasks of a `dag` template in dependency order. */
   #dag(dag: InputNode, use: Use): Tasks {
     const nodes = new Map(
       itemsOf(at(dag, 'tasks')).map((node) => [textAt(node, 'name') ?? '', node]),
@@ -185,7 +194,10 @@ export class Templates {
     return { task: together(ends), tasks };
   }
 
-  /** Only these and what they depend on are executed. */
+  /**
+   * Returns the tasks that `target` selects, or all tasks. Only these and their dependencies are
+   * imported.
+   */
   #targetsOf(dag: InputNode, nodes: ReadonlyMap<string, InputNode>): Iterable<string> {
     const target = textAt(dag, 'target');
     if (target === undefined) return nodes.keys();
@@ -199,7 +211,10 @@ export class Templates {
     return nodes.keys();
   }
 
-  /** Groups one after the other, the steps of each at once. */
+  /**
+   * Expands a `steps` template. Step groups run in sequence, and the steps within a group run in
+   * parallel.
+   */
   #steps(steps: InputNode, use: Use): Tasks {
     const tasks = new Map<string, Task>();
     let last: Task = { ends: use.needs, isConditional: false };

@@ -1,4 +1,7 @@
-/** `{{…}}` of Argo as expressions, or as what is known already. */
+/**
+ * Replaces Argo's `{{…}}` tags with expressions, or with their values if those are known at import
+ * time.
+ */
 import { hasExpression, parseTemplate } from '../../expressions/syntax.ts';
 import { literal } from '../../expressions/renaming.ts';
 import { chargePipeline } from '../../work-limit.ts';
@@ -27,7 +30,7 @@ export function textIn(written: string, use: Use, notes: Notes, item?: Plain): s
     });
 }
 
-/** Of an item that is known. */
+/** Resolves `item` or `item.KEY` for a loop item that is known at import time. */
 function partOf(item: Plain, name: string): string {
   const value = name
     .split('.')
@@ -94,7 +97,7 @@ export function paramOf(name: string): string {
   return /^[A-Za-z_][\w-]*$/.test(name) ? `params.${name}` : `params[${literal(name)}]`;
 }
 
-/** Text with expressions between double quotes. */
+/** Escapes text for use inside shell double quotes, leaving `${{ }}` expressions intact. */
 export function withinTemplate(text: string): string {
   return parseTemplate(text)
     .map((part) => (part.kind === 'literal' ? withinDouble(part.text) : `\${{${part.text}}}`))

@@ -1,43 +1,46 @@
-/** Where a template is used, and what is left of it for what comes behind. */
+/** The context in which an Argo template is expanded, and the result of expanding it. */
 import type { InputNode } from '../../text/input.ts';
 import type { Plain } from '../node.ts';
 
-/** The modules that a task has become. */
+/** The modules that an Argo task was expanded into. */
 export interface Task {
-  /** What comes after it needs these. */
+  /** The task's last modules, which downstream tasks depend on. */
   readonly ends: readonly string[];
-  /** It may be skipped, which frees what comes after it. */
+  /** Whether the task may be skipped. In Argo, a skipped task does not block downstream tasks. */
   readonly isConditional: boolean;
-  /** Values that it leaves, with expressions; undefined: whatever its only module leaves. */
+  /**
+   * The task's output parameters, which may contain expressions. If undefined, the outputs of its
+   * only module are used.
+   */
   readonly parameters?: ReadonlyMap<string, string>;
   readonly files?: ReadonlyMap<string, LeftFile>;
 }
 
-/** An artifact that a module leaves. */
+/** An artifact that a module produces. */
 export interface LeftFile {
   readonly module: string;
   readonly output: string;
-  /** Below the work folder. */
+  /** The artifact's path, relative to the working directory. */
   readonly path: string;
-  /** Each item of a list has left one. */
+  /** Whether the module has a `foreach`, so that there is one artifact per item. */
   readonly isMany: boolean;
 }
 
 export interface Use {
   readonly name: string;
-  /** Texts for `inputs.parameters.NAME`, with expressions. */
+  /** The values of `inputs.parameters.NAME`, by name. They may contain expressions. */
   readonly inputs: ReadonlyMap<string, string>;
-  /** For `inputs.artifacts.NAME`. */
+  /** The artifacts that `inputs.artifacts.NAME` refers to, by name. */
   readonly files: ReadonlyMap<string, LeftFile>;
   readonly needs: readonly string[];
   readonly conditions: readonly string[];
-  /** Tasks that `{{tasks.NAME…}}` means here. */
+  /** The sibling tasks that `{{tasks.NAME…}}` can refer to, by name. */
   readonly tasks: ReadonlyMap<string, Task>;
   readonly foreach?: Plain;
-  /** Each item is the JSON of a map. */
+  /** Whether each `foreach` item is a JSON string that encodes a map. */
   readonly hasJsonItems?: boolean;
   readonly continues: boolean;
-  /** Templates that this one stands in. */
+  /** The names of the enclosing templates, used to detect recursion. */
   readonly within: readonly string[];
   readonly place: InputNode;
 }

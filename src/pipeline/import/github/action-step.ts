@@ -1,40 +1,46 @@
-/** A step that names an action, and what reading it changes of its job. */
+/** Types for translating a GitHub Actions step that has `uses`. */
 import type { InputNode } from '../../text/input.ts';
 import type { Plain } from '../node.ts';
 import type { Notes } from '../notes.ts';
 
-/** What the steps of a job ask for beside commands. */
+/**
+ * The module settings, other than the command, that are collected while a job's steps are
+ * translated.
+ */
 export interface JobNeeds {
   readonly tools: Map<string, string>;
   readonly outputs: Map<string, Plain>;
   readonly inputs: Map<string, string>;
   readonly services: Map<string, Plain>;
   readonly caches: Plain[];
-  /** Lines that set variables for all steps. */
+  /** Shell lines that export environment variables for all steps. */
   readonly exports: string[];
-  /** What only one module may have at a time. */
+  /** The mutexes that the module must hold, such as one for each fixed port. */
   readonly locks: Set<string>;
-  /** Jobs whose files it takes. */
+  /** The jobs that this job depends on, including those whose artifacts it downloads. */
   readonly needs: Set<string>;
   hasSource: boolean;
   keepsOnFailure: boolean;
 }
 
-/** Files that jobs of the workflow leave, by the name that they were uploaded under. */
+/** The artifacts that the workflow's jobs upload, by artifact name. */
 export type Artifacts = ReadonlyMap<string, readonly Artifact[]>;
 
 export interface Artifact {
   readonly job: string;
   readonly output: string;
   readonly path: string;
-  /** Where the command has it. */
+  /**
+   * The path as written in the workflow. It differs from `path` if the files must be copied into
+   * the working directory.
+   */
   readonly written: string;
-  /** It is one of several, by combination of a matrix. */
+  /** Whether the job has a matrix, so that there is one artifact per combination. */
   readonly isMany: boolean;
 }
 
 export interface ActionStep {
-  /** Of the job. */
+  /** The ID of the job that contains the step. */
   readonly id: string;
   readonly uses: string;
   readonly step: InputNode;
@@ -42,15 +48,15 @@ export interface ActionStep {
   readonly root: InputNode;
   readonly notes: Notes;
   readonly artifacts: Artifacts;
-  /** `if` as written. */
+  /** The step's `if` condition, untranslated. */
   readonly condition: string | undefined;
-  /** No other step of the job does any work. */
+  /** Whether the job has no `run` step and no supported action that does real work. */
   readonly isAlone: boolean;
-  /** Reads a text before the command starts. */
+  /** Translates text whose expressions are evaluated before the command starts. */
   readonly value: (template: string, node: InputNode) => string;
-  /** Gives text as it stands in a command. */
+  /** Translates text into a fragment of a shell command. */
   readonly shell: (template: string, node: InputNode) => string;
-  /** Gives text as one word of the shell. */
+  /** Translates text into a single shell word. */
   readonly word: (template: string, node: InputNode) => string;
 }
 

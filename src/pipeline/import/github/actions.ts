@@ -1,4 +1,4 @@
-/** Steps that name an action: those that a pipeline has other words for. */
+/** Translates the well-known GitHub actions that have an equivalent in a pipeline. */
 import { quote } from '../../text/problems.ts';
 import { at, taken, textAt, textOf } from '../node.ts';
 import { nothing, oneLine, unless, type Hints } from '../notes.ts';
@@ -10,9 +10,12 @@ import { addContainer } from './services.ts';
 import { readSetup, setups } from './setups.ts';
 
 interface Action {
-  /** @returns lines of the command, also comments. */
+  /**
+   * Translates the step and returns lines for the module's command, which may include shell
+   * comments.
+   */
   readonly read: (given: ActionStep, into: JobNeeds) => readonly string[];
-  /** Of what stands in `with`. */
+  /** Hints for the unsupported keys of the step's `with`. */
   readonly hints?: Hints;
 }
 
@@ -49,7 +52,8 @@ const actions: Readonly<Record<string, Action>> = {
       lfs: unless(/^false$/, 'what lies in your folder comes along: fetch it there once'),
       'sparse-checkout': 'name the files under `source`',
       filter: nothing,
-      // Nobody checks anything out, so there is nothing to log in to, to clean or to show.
+      // No checkout takes place, so options for credentials, cleaning and progress output do not
+      // matter.
       clean: nothing,
       token: nothing,
       'ssh-key': nothing,
@@ -103,7 +107,9 @@ const actions: Readonly<Record<string, Action>> = {
   'actions/cache/save': { read: readCache, hints: cacheHints },
 };
 
-/** What does the work of actions that need GitHub itself, or much text. */
+/**
+ * Suggested replacements for actions that depend on GitHub itself or are too complex to translate.
+ */
 const insteadOf: Readonly<Record<string, string>> = {
   'actions/github-script': 'call `gh api` in a command, where a node has gh',
   'actions/create-release': 'call `gh release create` in a command',
@@ -114,7 +120,10 @@ const insteadOf: Readonly<Record<string, string>> = {
   'coverallsapp/github-action': 'call `coveralls` in a command, or leave it out',
 };
 
-/** @returns lines of the command, also comments. */
+/**
+ * Translates a `uses` step and returns lines for the module's command, which may include shell
+ * comments.
+ */
 export function readAction(given: ActionStep, into: JobNeeds): string[] {
   const { uses, step, notes } = given;
   const name = uses.replace(/@.*$/, '');
@@ -135,12 +144,16 @@ export function readAction(given: ActionStep, into: JobNeeds): string[] {
       : 'write the commands that it stands for in this place';
   return [
     ...comments([notes.add(at(step, 'uses')!, `there is no action ${quote(name)}`, instead)]),
-    // A job of which nothing is left must not look as if it had gone well.
+    // If this action was the job's only work, the job must fail so that it is not mistaken for a
+    // success.
     `echo ${word(`left out: ${oneLine(name)}`)} >&2${given.isAlone ? '; false' : ''}`,
   ];
 }
 
-/** Whether an action does a part of the work here, and not only prepares for others. */
+/**
+ * Whether `uses` names a supported action that does real work, as opposed to setup such as checkout
+ * or caching.
+ */
 export function isWork(uses: string): boolean {
   const name = uses.replace(/@.*$/, '');
   return (
@@ -149,7 +162,10 @@ export function isWork(uses: string): boolean {
   );
 }
 
-/** Arguments, which the other side splits into words, too. */
+/**
+ * Returns a `with` value as command arguments. It is left unquoted, because the action also splits
+ * it into words.
+ */
 function argument({ step, value }: ActionStep, key: string): string {
   const node = at(step, 'with', key);
   return node === undefined ? '' : value(textOf(node) ?? '', node).trim();
@@ -160,7 +176,10 @@ function needsDocker(_given: ActionStep, into: JobNeeds): readonly string[] {
   return [];
 }
 
-/** A run compares with nothing, so all that such an action watches counts as changed. */
+/**
+ * Translates an action that detects changed files. A run has no base commit to compare with, so
+ * every filter reports a change.
+ */
 function everythingChanged(
   { step, notes }: ActionStep,
   names: RegExp,

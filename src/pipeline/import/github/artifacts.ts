@@ -1,4 +1,4 @@
-/** Files that jobs upload and download: outputs and inputs of modules. */
+/** Translates `upload-artifact` and `download-artifact` steps into module outputs and inputs. */
 import { hasExpression, parseTemplate } from '../../expressions/syntax.ts';
 import type { InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
@@ -6,7 +6,7 @@ import { at, taken, textAt, textOf } from '../node.ts';
 import { word } from '../shell-text.ts';
 import { comments, type ActionStep, type Artifact, type JobNeeds } from './action-step.ts';
 
-/** A name for `outputs`, of one that may hold expressions. */
+/** Converts an artifact name into a valid output name, dropping any expressions in it. */
 function outputName(written: string): string {
   const plain = parseTemplate(written)
     .map((part) => (part.kind === 'literal' ? part.text : ''))
@@ -17,7 +17,7 @@ function outputName(written: string): string {
   return plain === '' ? 'artifact' : plain;
 }
 
-/** What a step uploads. */
+/** Returns the artifacts that a step uploads, each paired with its artifact name. */
 export function artifactsOf(step: InputNode, job: string, isMany = false): [string, Artifact][] {
   if (textAt(step, 'uses')?.startsWith('actions/upload-artifact') !== true) return [];
   const name = textAt(step, 'with', 'name') ?? 'artifact';
@@ -37,7 +37,10 @@ export function artifactsOf(step: InputNode, job: string, isMany = false): [stri
   });
 }
 
-/** Whether `outputs` cannot name it: the command copies it to where it can. */
+/**
+ * Whether the path cannot be used in `outputs` because it is outside the working directory or has
+ * an expression. The command copies such files into `.artifacts`.
+ */
 function isElsewhere(path: string): boolean {
   return /^(?:[/~]|\.\.)/.test(path) || hasExpression(path);
 }
@@ -83,7 +86,7 @@ function copiesTo(folder: string, from: string): string[] {
   ];
 }
 
-/** What also holds after a failure. */
+/** Matches conditions with a status function, which can be true after a step has failed. */
 const STANDING = /\b(?:always|failure|cancelled)\s*\(/i;
 const ONLY_STANDING =
   /^(?:\$\{\{)?\s*(?:!\s*)?(?:always|failure|cancelled|success)\(\)\s*(?:\}\})?$/i;
@@ -108,7 +111,7 @@ export function readDownload(given: ActionStep, into: JobNeeds): string[] {
     at(step, 'with', 'name') !== undefined || textAt(step, 'with', 'merge-multiple') === 'true';
   return found.flatMap((artifact) => {
     const { job, output, path } = artifact;
-    // What the job itself has left lies there still.
+    // An artifact uploaded by the same job is still in the working directory.
     if (job === given.id) return copiesTo(word(to), path);
     const variable = output.toUpperCase().replaceAll('-', '_');
     into.needs.add(job);
@@ -117,7 +120,10 @@ export function readDownload(given: ActionStep, into: JobNeeds): string[] {
   });
 }
 
-/** By its name, by a pattern for names, or all that there are. */
+/**
+ * Returns the artifacts that a download step selects by `name` or `pattern`, or all of them if it
+ * has neither.
+ */
 function wantedBy({ step, artifacts }: ActionStep): readonly Artifact[] {
   const name = textAt(step, 'with', 'name');
   if (name !== undefined) return artifacts.get(name) ?? [];
@@ -133,10 +139,14 @@ function wantedBy({ step, artifacts }: ActionStep): readonly Artifact[] {
     .flatMap(([, all]) => all);
 }
 
-/** An output is a file, or a folder that has its files under their paths; an artifact begins at the lowest common folder. */
+/**
+ * Returns shell lines that unpack an input into `to`. A directory output keeps the files' full
+ * paths, whereas a GitHub artifact is rooted at their closest common directory, so that prefix is
+ * removed.
+ */
 function copyOf(variable: string, { path, isMany }: Artifact, to: string): string[] {
   const into = to === '.' ? [] : [`mkdir -p ${word(to)}`];
-  // Each combination has a numbered folder.
+  // The output of a matrix job has one numbered subdirectory per combination.
   const from = `"$${variable}"${isMany ? '/*' : ''}`;
   const wild = path.search(/[*?[{]/);
   if (wild !== -1) {

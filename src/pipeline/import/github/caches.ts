@@ -1,4 +1,7 @@
-/** `actions/cache`, and what actions that install a program keep: the caches of a module. */
+/**
+ * Translates `actions/cache` and the `cache` option of setup actions into a module's dependency
+ * caches.
+ */
 import type { InputNode } from '../../text/input.ts';
 import { homeCache } from '../../fields/module/home-caches.ts';
 import { quote } from '../../text/problems.ts';
@@ -50,7 +53,11 @@ function linesOf(node: InputNode | undefined): string[] {
     .filter((line) => line !== '');
 }
 
-/** What lies in the home of a user is put into the work folder, and the program is told so. */
+/**
+ * Maps a cached path into the working directory. For a well-known cache in the home directory, it
+ * also exports the variable that points the tool at the new location. Other outside paths are
+ * reported and dropped.
+ */
 function placeOf(
   written: string,
   node: InputNode,
@@ -70,7 +77,10 @@ function placeOf(
   return [];
 }
 
-/** A cache is found on the same system only, so its key need not name that. */
+/**
+ * Translates a cache key. `runner.os` and `runner.arch` are removed, because a cache is only ever
+ * restored on the same platform.
+ */
 function keyOf(written: string, node: InputNode, { step, value }: ActionStep): string {
   const own = new Map(namedIn(at(step, 'env')).map((each) => [each.key, textOf(each.value) ?? '']));
   const calls: string[] = [];
@@ -79,7 +89,8 @@ function keyOf(written: string, node: InputNode, { step, value }: ActionStep): s
     .replaceAll(/\$\{\{\s*runner\.(?:os|arch)\s*\}\}[-_]?/g, '')
     .replaceAll(/\$\{\{\s*env\.([\w-]+)\s*\}\}/g, (whole, name: string) => own.get(name) ?? whole)
     .replaceAll(HASH_FILES, (call) => `'(digest ${calls.push(call) - 1})'`);
-  // One that is a value by itself has lost its quotes, and the braces with them.
+  // Restore the `hashFiles` calls. A placeholder that was a whole expression has been folded into
+  // plain text and needs `${{ }}` again.
   return value(text, node).replaceAll(
     /('?)\(digest (\d+)\)\1/g,
     (_whole, quote: string, at: string) =>
@@ -88,12 +99,15 @@ function keyOf(written: string, node: InputNode, { step, value }: ActionStep): s
 }
 
 interface Manager {
-  /** What says which packages there are. */
+  /** Glob patterns for the files that list the packages. They are hashed into the cache key. */
   readonly files: readonly string[];
   readonly paths: readonly string[];
 }
 
-/** By the tool that an action installs, and the value of its `cache`. */
+/**
+ * Package managers, by the tool that a setup action installs and then by the value of its `cache`
+ * option.
+ */
 const managers: Readonly<Record<string, Readonly<Record<string, Manager>>>> = {
   node: {
     npm: { files: ['**/package-lock.json'], paths: ['~/.npm'] },
@@ -108,7 +122,10 @@ const managers: Readonly<Record<string, Readonly<Record<string, Manager>>>> = {
   go: { true: { files: ['**/go.sum'], paths: ['~/go/pkg/mod', '~/.cache/go-build'] } },
 };
 
-/** `cache: npm` of `actions/setup-node`, and the like. What is not known is left to be told. */
+/**
+ * Translates the `cache` option of a setup action, such as `cache: npm`. An unknown value is left
+ * unread, so that it is reported as unsupported.
+ */
 export function readSetupCache(tool: string, { step }: ActionStep, into: JobNeeds): void {
   const options = at(step, 'with');
   const manager = managers[tool]?.[textIn(options, 'cache')];
@@ -125,7 +142,7 @@ export function readSetupCache(tool: string, { step }: ActionStep, into: JobNeed
   });
 }
 
-/** Without marking it as read. */
+/** Returns the text of an option without marking the key as read. */
 function textIn(options: InputNode | undefined, key: string): string {
   const found =
     options?.kind === 'map' ? options.entries.find((entry) => entry.key === key) : undefined;

@@ -1,4 +1,7 @@
-/** Expressions of a workflow in the words that a pipeline has, or in those of the shell for what only a running step knows. */
+/**
+ * Translates GitHub Actions expressions into pipeline expressions, or into shell syntax for values
+ * that exist only while the job runs.
+ */
 import { TokenType, type Token } from '@actions/expressions/lexer';
 import {
   ExpressionProblem,
@@ -16,10 +19,13 @@ import { textBelow } from '../node.ts';
 import type { Notes } from '../notes.ts';
 import { QuoteScan, withinDouble, word } from '../shell-text.ts';
 
-/** What the whole file makes parameters of. */
+/**
+ * Collects the pipeline parameters that replace values which GitHub would provide, such as
+ * `github.ref`.
+ */
 export class ImportedParams {
   readonly names = new Map<string, string>();
-  /** Those that the workflow asks for by itself. */
+  /** The names of the inputs that the workflow declares. */
   readonly #inputs: ReadonlySet<string>;
   readonly #notes: Notes;
 
@@ -28,12 +34,15 @@ export class ImportedParams {
     this.#inputs = inputs;
   }
 
-  /** A value that whoever starts it gives. */
+  /** Returns the expression for `inputs.NAME`. An undeclared input gets a new parameter. */
   input(name: string, node: InputNode): string {
     return this.#inputs.has(name) ? `params.${name}` : this.add(name, `inputs.${name}`, node);
   }
 
-  /** A value that the other system sets by itself. */
+  /**
+   * Returns the expression for a value that GitHub sets. On first use, adds a parameter for it and
+   * a note.
+   */
   add(name: string, written: string, node: InputNode): string {
     const known = name.replaceAll(/[^A-Za-z0-9_]/g, '_');
     if (!this.names.has(known)) {
@@ -48,46 +57,60 @@ export class ImportedParams {
   }
 }
 
-/** One name as the shell reads it. */
+/** Shell syntax that yields a value at run time, such as `${NAME}`. */
 type Dynamic = string;
 
 export interface JobScope {
   readonly id: string;
   readonly params: ImportedParams;
   readonly notes: Notes;
-  /** Variables of workflow and job that the pipeline has, too. */
+  /** The workflow and job environment variables that are also in the pipeline's `env`. */
   readonly env: ReadonlySet<string>;
-  /** Those whose names no shell can read: what they stand for. */
+  /**
+   * The values of environment variables whose names are invalid in a shell. They are inlined
+   * wherever they are used.
+   */
   readonly inlined: ReadonlyMap<string, string>;
-  /** Steps change variables for those behind them, so that only the shell knows them. */
+  /**
+   * Whether a step writes to `GITHUB_ENV`. If so, `env.NAME` must be read by the shell at run time.
+   */
   readonly changesEnv: boolean;
-  /** Gives `runner.os`. */
+  /** The expression that replaces `runner.os`, if it can be derived from `runs-on`. */
   readonly runnerOs: string | undefined;
-  /** Steps whose outputs are asked for. */
+  /** The IDs of the steps whose outputs are referenced. Filled during translation. */
   readonly asked: Set<string>;
-  /** Steps that may fail. */
+  /** The IDs of the steps that have `continue-on-error`. */
   readonly tolerated: ReadonlySet<string>;
-  /** What the ports of services are, by `NAME PORT`. Filled once the services are read. */
+  /**
+   * The host ports of service containers as shell text, keyed by `SERVICE PORT`. Filled when the
+   * services are read.
+   */
   readonly ports: Map<string, string>;
 }
 
-/** Steps of which somebody asks how they have ended. */
+/** Returns the IDs of the steps whose `outcome` or `conclusion` the job refers to. */
 export function endingsAskedIn(job: InputNode): ReadonlySet<string> {
   const found = textBelow(job).matchAll(/\bsteps\.([\w-]+)\.(?:outcome|conclusion)\b/g);
   return new Set(Array.from(found, ([, id]) => id!));
 }
 
-/** The variable that says how a step has ended. */
+/** Returns the name of the shell variable that holds a step's outcome. */
 export function endingOf(step: string): string {
   return `outcome_${step.replaceAll(/\W/g, '_')}`;
 }
 
-/** Thrown where neither expressions nor the shell can say it. */
+/**
+ * Thrown when a GitHub expression can be translated neither into a pipeline expression nor into
+ * shell syntax.
+ */
 export class Unsayable extends Error {}
 
 interface Translated {
   readonly text: string;
-  /** Set when a running step has to be asked: the whole as the shell reads it, or '' for a part of something larger. */
+  /**
+   * Set if the expression uses a value that exists only at run time. Holds the shell syntax if that
+   * value is the whole expression, and '' if it is only a part.
+   */
   readonly dynamic?: Dynamic;
 }
 
@@ -105,7 +128,10 @@ export class Expressions {
     this.#scope = scope;
   }
 
-  /** Text whose expressions are computed before the command starts. @throws Unsayable */
+  /**
+   * Translates text whose expressions are evaluated before the command starts.
+   * @throws Unsayable
+   */
   value(template: string, node: InputNode): string {
     return this.#map(
       template,
@@ -117,7 +143,10 @@ export class Expressions {
     );
   }
 
-  /** The condition of a job, without braces. @throws Unsayable */
+  /**
+   * Translates a job's `if` into an expression without `${{ }}`.
+   * @throws Unsayable
+   */
   condition(written: string, node: InputNode): string {
     const { text, dynamic } = this.#translate(bare(written), node);
     if (dynamic !== undefined) throw new Unsayable(`it asks for ${dynamic}`);
@@ -125,7 +154,11 @@ export class Expressions {
     return text;
   }
 
-  /** Text within a command: values are variables there, which single quotes would hide. @throws Unsayable */
+  /**
+   * Translates text that is part of a command. Expressions become shell variables, so single quotes
+   * around them are closed and reopened.
+   * @throws Unsayable
+   */
   shell(template: string, node: InputNode): string {
     const scan = new QuoteScan();
     return this.#map(
@@ -140,18 +173,27 @@ export class Expressions {
     );
   }
 
-  /** Text as one word between double quotes. @throws Unsayable */
+  /**
+   * Translates text into a single shell word, double-quoted if necessary.
+   * @throws Unsayable
+   */
   word(template: string, node: InputNode): string {
     if (!hasExpression(template) && /^[\w@%+=:,./-]+$/.test(template)) return template;
     return `"${this.quoted(template, node)}"`;
   }
 
-  /** Text as it stands between double quotes. @throws Unsayable */
+  /**
+   * Translates and escapes text for use inside shell double quotes.
+   * @throws Unsayable
+   */
   quoted(template: string, node: InputNode): string {
     return this.#map(template, node, withinDouble, (dynamic) => dynamic);
   }
 
-  /** The condition of a step as a command. @throws Unsayable */
+  /**
+   * Translates a step's `if` into a shell command that succeeds when the condition is true.
+   * @throws Unsayable
+   */
   test(written: string, node: InputNode): string {
     return this.#test(bare(written).trim(), node);
   }
@@ -181,7 +223,7 @@ export class Expressions {
 
   #translate(text: string, node: InputNode): Translated {
     const dynamics: string[] = [];
-    // A number among names is the key of a port.
+    // Rewrite `.ports[6379]` to `.ports['6379']`, so that the port is treated as a property name.
     const named = text.replaceAll(/(?<=\.ports)\[\s*(\d+)\s*\]/g, "['$1']");
     const result = checked(() =>
       renamed(named, (context, path) => {
@@ -265,13 +307,16 @@ export class Expressions {
     throw new Unsayable(`there is no ${quote(written)}`);
   }
 
-  /** One side of a comparison as a word. */
+  /** Translates one operand of a comparison into a shell word. */
   #side(text: string, node: InputNode): string {
     const literal = /^'([^']*)'$/.exec(text)?.[1];
     return literal === undefined ? this.word(`\${{ ${text} }}`, node) : word(literal);
   }
 
-  /** `a && b || !c`, of which each part is an expression or a test of the shell. */
+  /**
+   * Translates a condition such as `a && b || !c` recursively. Each operand becomes either a
+   * pipeline expression or a shell test.
+   */
   #test(text: string, node: InputNode): string {
     const tokens = checked(() => tokensOf(text));
     const hasStanding = tokens.some(
@@ -320,10 +365,12 @@ export class Expressions {
   }
 }
 
-/** Stands for such a name while the rest is translated. */
+/** A placeholder for a run-time value while the rest of the expression is translated. */
 const DYNAMIC = "'(of a running step)'";
 
-/** What stands between tokens of this type outside of parentheses. */
+/**
+ * Splits an expression at the tokens of the given type that are outside parentheses and brackets.
+ */
 function splitAt(tokens: readonly Token[], text: string, type: TokenType): string[] {
   const parts: string[] = [];
   let depth = 0;
@@ -339,7 +386,9 @@ function splitAt(tokens: readonly Token[], text: string, type: TokenType): strin
   return [...parts, text.slice(from).trim()];
 }
 
-/** Whether it can only be true or false, as text for the shell to execute. */
+/**
+ * Whether the expression can only yield `true` or `false`, which the shell can run as a command.
+ */
 function isBoolean(text: string): boolean {
   return (
     /^\s*!/.test(text) ||
@@ -349,7 +398,7 @@ function isBoolean(text: string): boolean {
   );
 }
 
-/** A condition may stand in braces or not. */
+/** Returns a condition as a bare expression. GitHub accepts conditions with or without `${{ }}`. */
 export function bare(written: string): string {
   const inner = /^\s*\$\{\{([^]*)\}\}\s*$/.exec(written)?.[1];
   if (inner !== undefined && !inner.includes('${{')) return inner;

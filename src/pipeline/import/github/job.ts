@@ -1,4 +1,4 @@
-/** One job as a module. */
+/** Translates a GitHub Actions job into a module. */
 import { hasExpression, parseTemplate } from '../../expressions/syntax.ts';
 import type { InputEntry, InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
@@ -24,7 +24,7 @@ import { readVariables, usualVariables, type Variables } from './variables.ts';
 export interface Surroundings extends Reading {
   readonly root: InputNode;
   readonly params: ImportedParams;
-  /** Of the workflow. */
+  /** The workflow-level environment variables. */
   readonly variables: Variables;
   readonly artifacts: Artifacts;
 }
@@ -49,7 +49,7 @@ const hints: Hints = {
   'steps.wait-all': 'call `wait` in the command',
   'steps.cancel': 'call `kill` in the command',
   'steps.parallel': 'start them with & in one command, or make modules of them',
-  // Of a step without `run`.
+  // These keys stay unread only on a step without `run`, where they have no effect.
   'steps.shell': nothing,
   'steps.working-directory': nothing,
 };
@@ -68,7 +68,10 @@ export function readJob(entry: InputEntry, given: Surroundings): ReadJob {
   return { module: module.lead(...given.notes.unread(job, hints)), hasSource };
 }
 
-/** What all jobs say in the same way. */
+/**
+ * Sets `description`, `needs` and `if`, which are the same for jobs with steps and jobs that call a
+ * reusable workflow.
+ */
 function setHead(
   job: InputNode,
   needs: ReadonlySet<string>,
@@ -82,7 +85,10 @@ function setHead(
   setCondition(job, expressions, notes, module);
 }
 
-/** Expressions of a name tell variants apart, which have names of their own here. */
+/**
+ * Converts a job name into a description. Expressions become "…": they only distinguish matrix
+ * combinations, which get their own module names.
+ */
 function titleOf(name: string): string | undefined {
   if (!hasExpression(name)) return name;
   const parts = parseTemplate(name).map((part) => (part.kind === 'literal' ? part.text : '…'));
@@ -226,7 +232,7 @@ function imageOf(job: InputNode, notes: Surroundings['notes']): string[] {
   return [notes.add(container, `the image ${quote(image)}`, IMAGE_HINT)];
 }
 
-/** Whether a command is for the shell that its machine usually has. */
+/** Whether any `run` step relies on the runner's default shell. */
 function asksForUsualShell(job: InputNode, defaults: StepsOfJob['defaults']): boolean {
   return (
     defaults.every((each) => at(each, 'run', 'shell') === undefined) &&
@@ -234,7 +240,7 @@ function asksForUsualShell(job: InputNode, defaults: StepsOfJob['defaults']): bo
   );
 }
 
-/** How long it may take. */
+/** Sets the module's `timeout` from `timeout-minutes`. */
 function setLimits(job: InputNode, { notes }: Surroundings, module: Draft): void {
   const minutes = textAt(job, 'timeout-minutes');
   const isExpression = minutes !== undefined && hasExpression(minutes);
@@ -246,11 +252,11 @@ function setLimits(job: InputNode, { notes }: Surroundings, module: Draft): void
         'it is 6 hours, as for all jobs there: write another `timeout`, which is the same for all variants',
       ),
     );
-  // A job has six hours there, a module half an hour.
+  // GitHub's default timeout is 6 hours and Skein's is 30 minutes, so always set it explicitly.
   module.set('timeout', minutes === undefined || isExpression ? '6h' : `${minutes}m`);
 }
 
-/** Whether it may fail. */
+/** Translates the job's `continue-on-error`. */
 function setTolerance(
   job: InputNode,
   strategy: Plain | undefined,

@@ -1,4 +1,4 @@
-/** Actions of the repository itself: their steps take the place of the step that uses them. */
+/** Inlines local actions (`uses: ./path`): the action's steps replace the step that uses it. */
 import { ExpressionProblem, hasExpression, parseTemplate } from '../../expressions/syntax.ts';
 import type { InputEntry, InputNode } from '../../text/input.ts';
 import {
@@ -18,7 +18,7 @@ import { bare } from './expressions.ts';
 
 const DEPTH_MAX = 10;
 
-/** @returns the job with such steps written out, and with what they leave named anew. */
+/** Returns the job with its local actions inlined and the references to their outputs rewritten. */
 export function withOwnActions(job: InputNode, reading: Reading): InputNode {
   const writer = new Writer(reading);
   const steps = at(job, 'steps');
@@ -34,7 +34,9 @@ function isOwn(step: InputNode): boolean {
 
 class Writer {
   readonly #reading: Reading;
-  /** Expressions for `steps.ID.outputs.NAME`, by `ID NAME`. */
+  /**
+   * The expressions that replace `steps.ID.outputs.NAME` for inlined actions, keyed by `ID NAME`.
+   */
   readonly outputs = new Map<string, string>();
 
   constructor(reading: Reading) {
@@ -104,7 +106,7 @@ interface Use {
   readonly id: string;
 }
 
-/** Each as an expression. */
+/** Returns the value of each of the action's inputs as an expression. */
 function inputsOf({ step, action }: Use): ReadonlyMap<string, string> {
   const given = new Map(namedIn(at(step, 'with')).map(({ key, value }) => [key, value]));
   return new Map(
@@ -115,7 +117,10 @@ function inputsOf({ step, action }: Use): ReadonlyMap<string, string> {
   );
 }
 
-/** An action in JavaScript finds its inputs in variables. */
+/**
+ * Returns a `run` step for a JavaScript action, which reads its inputs from `INPUT_*` environment
+ * variables.
+ */
 function scriptOf({ step }: Use, inputs: ReadonlyMap<string, string>, main: string): InputNode {
   const variables = Array.from(
     inputs,
@@ -134,7 +139,7 @@ function withIdOf(step: InputNode, id: string): InputNode {
   return own === undefined ? step : replaced(step, 'id', textNode(`${id}_${own}`, step));
 }
 
-/** The condition and the variables of the step that uses them hold for all. */
+/** Applies the `if` and `env` of the calling step, `outer`, to one step of the inlined action. */
 function within(step: InputNode, outer: InputNode): InputNode {
   const conditions = [outer, step].flatMap((each) => {
     const text = textAt(each, 'if');
@@ -168,7 +173,7 @@ function replaced(
   };
 }
 
-/** All expressions below with other names. */
+/** Returns a copy of the YAML tree with `rename` applied to every expression. */
 function withTexts(node: InputNode, rename: Rename, key = ''): InputNode {
   if (node.kind === 'list')
     return { ...node, items: node.items.map((each) => withTexts(each, rename)) };
@@ -181,7 +186,7 @@ function withTexts(node: InputNode, rename: Rename, key = ''): InputNode {
       })),
     };
   if (node.kind !== 'scalar' || typeof node.value !== 'string') return node;
-  // A condition is an expression also without braces.
+  // The value of `if` is an expression even without `${{ }}`.
   if (key !== 'if')
     return hasExpression(node.value) ? textNode(withName(node.value, rename), node) : node;
   const text = bare(node.value);
@@ -192,7 +197,10 @@ function withName(template: string, rename: Rename): string {
   return sound(() => renamedTemplate(template, rename)) ?? template;
 }
 
-/** Text with expressions as a part of an expression, whose names need not be known yet. */
+/**
+ * Converts text with `${{ }}` expressions into an operand for a larger expression. The names in it
+ * are not validated yet.
+ */
 function asPart(template: string): string {
   const parts = sound(() => parseTemplate(template)) ?? [];
   const [only] = parts;
@@ -202,7 +210,10 @@ function asPart(template: string): string {
   return /^[\w.-]+$/.test(text) ? text : `(${text})`;
 }
 
-/** @returns undefined for an expression that is wrong: whoever reads the step tells it. */
+/**
+ * Calls `read` and returns undefined if the expression is invalid. The error is reported later,
+ * when the step is translated.
+ */
 function sound<T>(read: () => T): T | undefined {
   try {
     return read();

@@ -1,4 +1,4 @@
-/** A job that uses another workflow. */
+/** Translates a GitHub Actions job that calls a reusable workflow. */
 import { hasExpression } from '../../expressions/syntax.ts';
 import type { InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
@@ -10,7 +10,7 @@ import { word } from '../shell-text.ts';
 import { Unsayable, type Expressions } from './expressions.ts';
 import { readStrategy } from './strategy.ts';
 
-/** @returns whether it needs the files beside the pipeline. */
+/** Fills in the module. Returns whether the called workflow needs the project's source files. */
 export function readPart(
   job: InputNode,
   expressions: Expressions,
@@ -31,7 +31,7 @@ export function readPart(
           'import it too, and name the pipeline in `uses` in place of `run`',
         ),
       )
-      // What is not there must not look as if it had gone well.
+      // The placeholder command fails, so that the missing workflow is not mistaken for a success.
       .set('run', `echo ${word(`left out: ${uses.replaceAll(/[^\w./@-]/g, '')}`)} >&2; exit 1`);
     return false;
   }

@@ -1,4 +1,4 @@
-/** `runs-on`: what a machine must have. */
+/** Translates a job's `runs-on` into node requirements. */
 import { hasExpression } from '../../expressions/syntax.ts';
 import { at, itemsOf, textOf, textsOf, type Plain } from '../node.ts';
 import type { InputNode } from '../../text/input.ts';
@@ -7,9 +7,12 @@ import type { Notes } from '../notes.ts';
 export interface RunsOn {
   readonly requires: { readonly [key: string]: Plain };
   readonly comments: readonly string[];
-  /** Expression for `runner.os`. */
+  /** The expression that replaces `runner.os`, or undefined if the operating system is unknown. */
   readonly runnerOs: string | undefined;
-  /** Whether all variants have Windows, whose usual shell is another one. */
+  /**
+   * How many of the job's matrix combinations run on Windows, where the default shell is
+   * PowerShell.
+   */
   readonly windows: 'all' | 'some' | 'none';
 }
 

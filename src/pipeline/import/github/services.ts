@@ -1,4 +1,7 @@
-/** `services` of a job: containers, which a module starts beside its command. */
+/**
+ * Translates a GitHub Actions job's `services` into containers that run alongside the module's
+ * command.
+ */
 import type { InputNode } from '../../text/input.ts';
 import { serviceName, serviceOf } from '../containers.ts';
 import { at, namedIn, textAt, textOf, textsOf } from '../node.ts';
@@ -8,14 +11,17 @@ import { Unsayable, type Expressions } from './expressions.ts';
 
 interface Given {
   readonly name: string;
-  /** A word of the shell. */
+  /** The image name, already quoted as a shell word. */
   readonly image: string;
-  /** As written: `PORT` or `PORT-OF-THE-MACHINE:PORT`. */
+  /** Port mappings as written in the workflow: `PORT` or `HOST_PORT:PORT`. */
   readonly ports: readonly string[];
   readonly options?: readonly string[];
 }
 
-/** @returns what stands for each of its ports in expressions. */
+/**
+ * Adds a service container to the job. Returns the host port, as shell text, for each container
+ * port.
+ */
 export function addContainer(
   { name, image, ports, options = [] }: Given,
   into: JobNeeds,
@@ -53,7 +59,10 @@ export function addContainer(
   return known;
 }
 
-/** @returns what `job.services.NAME.ports[PORT]` stands for, by `NAME PORT`. */
+/**
+ * Adds the job's service containers. Returns the shell text that replaces
+ * `job.services.NAME.ports[PORT]`, keyed by `NAME PORT`.
+ */
 export function readServices(
   job: InputNode,
   expressions: Expressions,

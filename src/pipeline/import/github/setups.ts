@@ -1,4 +1,7 @@
-/** Actions that install a program: a machine must have it. */
+/**
+ * Translates setup actions such as `actions/setup-node` into `requires: tools`. The tool must
+ * already be installed on the node.
+ */
 import { isVersionRange } from '../../../core/lib/version-range.ts';
 import type { InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
@@ -10,7 +13,7 @@ import { literalOf } from './shells.ts';
 
 interface Setup {
   readonly tool: string;
-  /** Key of the version; '' where it stands behind the `@`. */
+  /** The `with` key that holds the tool's version. */
   readonly version: string;
 }
 
@@ -40,7 +43,7 @@ export const setups: Readonly<Record<string, Setup>> = {
 const INSTALLED = 'a module finds the program as it is installed on the node: set it up there';
 
 const hints: Hints = {
-  // Newer ones are not fetched, and nobody has to log in for that.
+  // Nothing is downloaded, so checking for newer versions and authenticating do not matter.
   'check-latest': nothing,
   token: nothing,
   cache: 'write `cache: { key, paths }` for the folder in which it keeps what it fetches',
@@ -53,7 +56,7 @@ export function readSetup(name: string, given: ActionStep, into: JobNeeds): stri
   const { tool, version } = setups[name]!;
   const node = at(step, 'with', version);
   const file = at(step, 'with', `${version}-file`);
-  // Several at once are installed, the last one is the default.
+  // A setup action can install several versions, one per line. The last one is the default.
   const written = textOf(node)?.trim().split('\n').at(-1)?.trim() ?? '*';
   const range = rangeOf(literalOf(written, [job, given.root]), job, (text) =>
     value(text, node ?? step),
@@ -83,7 +86,10 @@ export function readSetup(name: string, given: ActionStep, into: JobNeeds): stri
 
 const anyVersion = /^(?:\*|latest|stable|current|node|lts\/.*|lts|)$/i;
 
-/** @returns undefined where it cannot be a range. */
+/**
+ * Converts a requested tool version into a version range. Returns undefined if that is not
+ * possible.
+ */
 function rangeOf(
   written: string,
   job: InputNode,

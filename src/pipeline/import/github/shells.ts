@@ -1,8 +1,11 @@
-/** Names of shells, which may be variables that always hold the same. */
+/** Resolves the `shell` of a step, which may be given through a constant environment variable. */
 import type { InputNode } from '../../text/input.ts';
 import { textAt } from '../node.ts';
 
-/** What a variable of job or workflow holds, inner first, where the whole text is one. */
+/**
+ * If the text is exactly `${{ env.NAME }}`, returns that variable's value from the first scope in
+ * `within` that defines it. Otherwise returns the text unchanged.
+ */
 export function literalOf(written: string, within: readonly (InputNode | undefined)[]): string {
   const name = /^\$\{\{\s*env\.([\w-]+)\s*\}\}$/.exec(written)?.[1];
   if (name === undefined) return written;

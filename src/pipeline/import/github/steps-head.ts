@@ -1,6 +1,9 @@
-/** What steps find at GitHub and use to talk to each other, in shell functions. */
+/**
+ * The shell preamble that emulates `GITHUB_OUTPUT`, `GITHUB_ENV` and the other files through which
+ * GitHub Actions steps communicate.
+ */
 
-/** What steps find at GitHub, where they ask for it. */
+/** Returns the parts of the preamble that the job's steps use. */
 export function headOf(body: readonly string[], isPlain: boolean): string[] {
   const text = body.join('\n');
   const hasOutputs = !isPlain && /GITHUB_OUTPUT|output_of/.test(text);
@@ -21,7 +24,10 @@ export function headOf(body: readonly string[], isPlain: boolean): string[] {
 const FOLDER_OF_STEPS = `steps="$SKEIN_WORK_DIR/.steps"
 mkdir -p "$steps"`;
 
-/** `name=value`, and `name<<END` with the lines up to END. */
+/**
+ * Defines the shell function `output_of`, which parses both forms of a step output: `name=value`
+ * and the multi-line `name<<END`.
+ */
 const OUTPUT_OF = `# the value NAME that step ID left: output_of ID NAME
 output_of() {
   touch "$steps/$1"

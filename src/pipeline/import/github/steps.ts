@@ -1,4 +1,4 @@
-/** The steps of a job as one command. */
+/** Combines the steps of a GitHub Actions job into one shell command. */
 import type { InputNode } from '../../text/input.ts';
 import { hasExpression } from '../../expressions/syntax.ts';
 import { quote } from '../../text/problems.ts';
@@ -13,34 +13,37 @@ import { headOf } from './steps-head.ts';
 import { exported } from './variables.ts';
 
 export interface StepsOfJob {
-  /** Of the job. */
+  /** The ID of the job. */
   readonly id: string;
   readonly root: InputNode;
   readonly job: InputNode;
   readonly expressions: Expressions;
   readonly notes: Notes;
   readonly artifacts: Artifacts;
-  /** What a machine with such a system takes where nobody names a shell. */
+  /** The runner's default shell, for steps that do not name one. Undefined means bash. */
   readonly usualShell: string | undefined;
-  /** Of the job and of the workflow, inner first. */
+  /** The `defaults` of the job and of the workflow, in that order of precedence. */
   readonly defaults: readonly (InputNode | undefined)[];
-  /** Steps whose outputs are asked for, filled while expressions are read. */
+  /** The IDs of the steps whose outputs are referenced. Filled while expressions are translated. */
   readonly asked: ReadonlySet<string>;
-  /** Steps of which somebody asks how they have ended. */
+  /** The IDs of the steps whose `outcome` or `conclusion` is referenced. */
   readonly endings: ReadonlySet<string>;
-  /** Variables that only the shell can read, to be set for all steps. */
+  /** Shell lines that export the environment variables whose values exist only at run time. */
   readonly exports: readonly string[];
 }
 
 interface Part {
   readonly id: string | undefined;
-  /** Comments above it. */
+  /** Shell comment lines to write above the step. */
   readonly title: readonly string[];
   readonly condition: string | undefined;
   readonly command: string;
-  /** It may fail: always, or where this test succeeds. */
+  /**
+   * A shell test that succeeds if the step is allowed to fail (`continue-on-error`), or `'true'` if
+   * it always is.
+   */
   readonly tolerated?: string | undefined;
-  /** Executed when the others have ended, however they did. */
+  /** Whether the step runs in the exit trap, after the other steps have succeeded or failed. */
   readonly isLast: boolean;
 }
 
@@ -76,7 +79,8 @@ export function readSteps(given: StepsOfJob, into: JobNeeds): JobCommand {
     textOf(value) ?? '',
     value,
   ]);
-  // What an action left there nobody writes any more.
+  // Only these steps still write outputs. A job output that came from any other action is lost and
+  // must be reported.
   const commands = new Set([
     ...steps.filter(isCommand).map((step) => textAt(step, 'id')),
     ...parts.filter(({ command }) => command.includes('GITHUB_OUTPUT')).map(({ id }) => id),
@@ -143,7 +147,10 @@ function isShell(shell: string | undefined): boolean {
   return shell === undefined || /^(?:bash|sh|zsh)\b/.test(shell);
 }
 
-/** A job that is one script of another language keeps it as it is. */
+/**
+ * If the job's only `run` step is a simple script in a non-shell language, returns that script
+ * unchanged with its interpreter.
+ */
 function onlyScript(
   given: StepsOfJob,
   steps: readonly InputNode[],
@@ -176,7 +183,8 @@ function readStep(given: StepsOfJob, step: InputNode, common: string, into: JobN
     const command = readUses(given, step, into).join('\n');
     const is = (action: string): boolean => textAt(step, 'uses')?.startsWith(action) === true;
     const isUpload = is('actions/upload-artifact');
-    // What is uploaded also after a failure is copied then; what is downloaded is for those behind it.
+    // An action with a status condition, such as an upload after a failure, moves to the exit trap.
+    // A download stays in place, because later steps need its files.
     const isAtEnd = isLast && !is('actions/download-artifact') && !isOnlyComment(command);
     const hasCondition = written !== undefined && (isAtEnd || (!isLast && !isUpload));
     const condition = hasCondition ? conditionOfUses(expressions, step) : undefined;
@@ -205,7 +213,10 @@ function readStep(given: StepsOfJob, step: InputNode, common: string, into: JobN
   }
 }
 
-/** Steps without commands stand among those with the same condition. */
+/**
+ * Translates the `if` of a `uses` step, so that it is grouped with adjacent steps that have the
+ * same condition. Returns undefined if it cannot be translated.
+ */
 function conditionOfUses(expressions: Expressions, step: InputNode): string | undefined {
   try {
     return expressions.test(textAt(step, 'if') ?? '', at(step, 'if')!);
@@ -247,7 +258,8 @@ function readUses(
     },
     into,
   );
-  // Variables are for what an action does, and a failure of what is left out is none.
+  // The action produced no commands, so its `env` and `continue-on-error` do not matter. Mark them
+  // as read to avoid needless notes.
   if (lines.every((line) => line.startsWith('#'))) {
     taken(at(step, 'env'));
     at(step, 'continue-on-error');
@@ -275,7 +287,7 @@ function commandOf(given: StepsOfJob, step: InputNode, common: string): string {
   return lines.join('\n');
 }
 
-/** The old way to leave an output: a line that is printed. */
+/** Rewrites the deprecated `::set-output` workflow command into a write to `GITHUB_OUTPUT`. */
 function withOutputs(command: string): string {
   return command.replaceAll(
     /\becho (["']?)::set-output name=([\w-]+)::(.*)\1[ \t]*$/gm,
@@ -284,7 +296,10 @@ function withOutputs(command: string): string {
   );
 }
 
-/** @returns undefined where its failure is one of the job. */
+/**
+ * Translates a step's `continue-on-error` into a shell test. Returns undefined if a failure of the
+ * step always fails the job.
+ */
 function toleratedIf({ expressions }: StepsOfJob, step: InputNode): string | undefined {
   const written = textAt(step, 'continue-on-error') ?? 'false';
   return /^(?:true|false)$/.test(written)
@@ -294,7 +309,10 @@ function toleratedIf({ expressions }: StepsOfJob, step: InputNode): string | und
     : expressions.test(written, at(step, 'continue-on-error')!);
 }
 
-/** Another language: its text goes into a file, with the expressions in it as the shell gives them. */
+/**
+ * Returns shell text that writes a non-shell script to a file and runs it. The shell substitutes
+ * the script's expressions.
+ */
 function scriptOf(shell: string, text: string, expressions: Expressions, node: InputNode): string {
   const form =
     ({ python: 'python3 {0}', pwsh: 'pwsh -File {0}' } as Record<string, string | undefined>)[
@@ -311,7 +329,10 @@ function plainOutput(text: string): { step: string; name: string } | undefined {
   return step === undefined || name === undefined ? undefined : { step, name };
 }
 
-/** The step writes where the module does, or nobody reads it. */
+/**
+ * Redirects the step's `GITHUB_OUTPUT` to `SKEIN_OUTPUT` if a job output uses it, and to /dev/null
+ * otherwise.
+ */
 function withPlainOutput({ id, command }: Part, named: ReadonlySet<string | undefined>): string {
   const isRead = id !== undefined && named.has(id);
   return command.replaceAll(
@@ -327,7 +348,10 @@ function withOwnOutput(part: Part): Part {
     : { ...part, command: `GITHUB_OUTPUT="$steps/${id}"\n${command}` };
 }
 
-/** A step as the others see it: they learn how it has ended where they ask, and nothing else. */
+/**
+ * Wraps a step so that it cannot change the shell state of later steps. Also implements
+ * `continue-on-error`, and records the step's outcome if it is referenced.
+ */
 function framed(part: Part, isEnd: boolean, endings: ReadonlySet<string>): string[] {
   const { id, command, tolerated } = part;
   if (command === '') return [];

@@ -1,4 +1,4 @@
-/** `strategy` of a job, in the same words. */
+/** Translates a GitHub Actions job's `strategy`, whose keys have the same names in a pipeline. */
 import { hasExpression, onlyExpression } from '../../expressions/syntax.ts';
 import type { InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
@@ -44,14 +44,17 @@ export function readStrategy(
   return { matrix, ...Object.fromEntries(limits) };
 }
 
-/** One expression of a job that reads only these names, which are known when a run is submitted; undefined for any other. */
+/**
+ * Translates a value that is a single expression and uses only the contexts in `known`, which are
+ * available when the run is submitted. Returns undefined for any other value.
+ */
 export function settled(
   job: InputNode,
   node: InputNode,
   expressions: Expressions,
   known: readonly string[],
 ): string | undefined {
-  // Beside another pipeline these words are plain.
+  // A module with `uses` accepts only literal values for these keys.
   if (at(job, 'uses') !== undefined) return undefined;
   try {
     const template = expressions.value(textOf(node) ?? '', node);
@@ -65,7 +68,10 @@ export function settled(
   }
 }
 
-/** One expression for all of it. Of a module before it, what it leaves is taken as it is. */
+/**
+ * Translates a matrix that is given as a single expression. If the expression uses a dependency's
+ * output, that output becomes the whole matrix.
+ */
 function madeByAnother(node: InputNode, expressions: Expressions, notes: Notes): Plain {
   const output = /\bneeds\.[\w-]+\.outputs\.[\w-]+/.exec(textOf(node) ?? '')?.[0];
   if (output === undefined) return translated(node, expressions, notes);

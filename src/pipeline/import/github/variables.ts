@@ -1,4 +1,7 @@
-/** `env` of workflow and job: variables of a pipeline, or lines of the command for what only the shell can say. */
+/**
+ * Translates the `env` of a workflow or job into pipeline `env`, or into `export` lines for values
+ * that exist only at run time.
+ */
 import type { InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
 import { namedIn, textOf } from '../node.ts';
@@ -7,9 +10,12 @@ import { Expressions, Unsayable, type ImportedParams, type JobScope } from './ex
 
 export interface Variables {
   readonly env: Map<string, string>;
-  /** Those whose names no shell can read: what they stand for. */
+  /**
+   * The values of variables whose names are invalid in a shell. They are inlined wherever they are
+   * used.
+   */
   readonly inlined: Map<string, string>;
-  /** Those that hold what only the shell knows, such as secrets. */
+  /** `export` lines for variables whose values exist only at run time, such as secrets. */
   readonly exports: string[];
 }
 
@@ -19,7 +25,10 @@ interface Surroundings {
   readonly scope?: Partial<JobScope>;
 }
 
-/** @param into gets them; what is in it is known to all of them. */
+/**
+ * Translates an `env` map and adds the result to `into`. The values may refer to variables that are
+ * already in `into`.
+ */
 export function readVariables(
   node: InputNode | undefined,
   { params, notes, scope }: Surroundings,
@@ -63,12 +72,15 @@ export function readVariables(
   }
 }
 
-/** @returns nothing for a variable that is there already. */
+/** Returns an `export` line, or no line if it would only assign the variable to itself. */
 export function exported(name: string, word: string): string[] {
   return word === `"\${${name}}"` ? [] : [`export ${name}=${word}`];
 }
 
-/** Those that steps find in files or folders of their own, and the secret. */
+/**
+ * GitHub variables that do not become parameters: the files and directories that steps use, the
+ * token, and `GITHUB_ACTIONS`.
+ */
 const otherwiseSet =
   /^(?:GITHUB_(?:ACTIONS|ENV|OUTPUT|PATH|STATE|STEP_SUMMARY|TOKEN|WORKSPACE)|RUNNER_(?:TEMP|TOOL_CACHE))$/;
 const known: Readonly<Record<string, string>> = {
@@ -80,7 +92,9 @@ const known: Readonly<Record<string, string>> = {
   GITHUB_WORKFLOW: '${{ run.name }}',
 };
 
-/** Variables that GitHub sets for each command, as far as this one reads them. */
+/**
+ * Returns `env` entries for those of GitHub's default environment variables that the command uses.
+ */
 export function usualVariables(
   command: string,
   { id, runnerOs }: Pick<JobScope, 'id' | 'runnerOs'>,

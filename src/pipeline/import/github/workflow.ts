@@ -1,4 +1,6 @@
-/** GitHub Actions: each job becomes a module, its steps one command. */
+/**
+ * Imports GitHub Actions workflows. Each job becomes a module, and its steps become one command.
+ */
 import { hasExpression } from '../../expressions/syntax.ts';
 import type { InputNode } from '../../text/input.ts';
 import { Draft } from '../draft.ts';
@@ -105,7 +107,7 @@ class Workflow {
     return draft.lead(...this.#notes.unread(all, hints), ...triggers);
   }
 
-  /** A name, or a map with one. */
+  /** Translates `concurrency`, which is either a group name or a map with a `group` key. */
   #concurrency(node: InputNode | undefined): Plain | undefined {
     if (node === undefined) return undefined;
     const expressions = new Expressions({
@@ -154,7 +156,7 @@ class Workflow {
     ];
   }
 
-  /** Of a workflow that others use. */
+  /** Translates the outputs that a reusable workflow declares under `workflow_call`. */
   #outputs(): Plain {
     return Object.fromEntries(
       namedIn(at(this.#root, 'on', 'workflow_call', 'outputs')).map(({ key, value }) => [
@@ -166,7 +168,8 @@ class Workflow {
 
   #paramsDraft(): Draft {
     const draft = new Draft();
-    // What has to be given when somebody starts it is not there when something else does.
+    // Triggers such as `push` supply no inputs, so a workflow that has one must also run without
+    // its required inputs.
     const isOptional = entriesOf(at(this.#root, 'on')).some(
       ({ key }) => !/^workflow_(?:dispatch|call)$/.test(key),
     );
@@ -175,7 +178,8 @@ class Workflow {
         const type = textAt(value, 'type') ?? 'string';
         const options = at(value, 'options');
         const fallback = at(value, 'default');
-        // Read in any case: what nobody reads is told as something that cannot be said.
+        // Read `required` even if it is not needed, because unread keys are reported as
+        // unsupported.
         const isRequired = textAt(value, 'required') === 'true';
         draft.set(key, {
           type: type === 'boolean' || type === 'number' ? type : 'string',
@@ -200,7 +204,10 @@ class Workflow {
   }
 }
 
-/** Shells that have another name here, or none. */
+/**
+ * Translates `defaults.run`. `powershell` becomes `pwsh`; the `cmd` shell and a working directory
+ * with expressions are dropped.
+ */
 function defaultsOf(root: InputNode): Plain {
   const shell = shellOf(textAt(root, 'defaults', 'run', 'shell'), [root]);
   const folder = textAt(root, 'defaults', 'run', 'working-directory');

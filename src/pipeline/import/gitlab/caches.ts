@@ -1,4 +1,7 @@
-/** `cache` of a job. GitLab keeps one anew after each job, where a cache here is never changed: so each run has a key of its own. */
+/**
+ * Translates a GitLab job's `cache`. GitLab overwrites a cache after each job, but Skein's caches
+ * are immutable, so a fixed key gets the run ID as a suffix and is restored by prefix.
+ */
 import type { InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
 import { at, itemsOf, textAt, textOf, textsOf, type Plain } from '../node.ts';

@@ -1,4 +1,4 @@
-/** A file of GitLab CI as its jobs see it: with what it includes, what they extend, and the variables of all. */
+/** A GitLab CI file with its `include`, `extends`, `default` and global variables resolved. */
 import type { InputEntry, InputMap, InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
 import { asTemplate, literal } from '../../expressions/renaming.ts';
@@ -20,7 +20,7 @@ import type { Notes } from '../notes.ts';
 import type { Reading } from '../reading.ts';
 import { withInputs } from './inputs.ts';
 
-/** Keys of a job that `default`, or the file itself, gives to all. */
+/** The job keys that can be inherited from `default` or from the top level of the file. */
 const inherited =
   'after_script before_script cache hooks id_tokens image services artifacts retry tags timeout interruptible'.split(
     ' ',
@@ -30,7 +30,7 @@ const globalKeys = new Set(
     ' ',
   ),
 );
-/** Variables that nobody sets for a job. */
+/** Variables that come from the node's environment and therefore never become parameters. */
 const ofTheMachine = new Set(['HOME', 'PATH', 'PWD', 'SHELL', 'TMPDIR', 'USER']);
 const SCRIPT_DEPTH_MAX = 10;
 const INCLUDE_DEPTH_MAX = 20;
@@ -41,7 +41,7 @@ export function isJob({ key, value }: InputEntry): boolean {
 
 interface Variable {
   readonly text: string;
-  /** It is a parameter of the run. */
+  /** Whether the variable becomes a pipeline parameter. */
   readonly isParam: boolean;
 }
 
@@ -50,7 +50,7 @@ export class GitlabFile {
   readonly notes: Notes;
   readonly params = new Map<string, Plain>();
   readonly variables: ReadonlyMap<string, Variable>;
-  /** Variables of GitLab that commands read. */
+  /** The `CI_*` and `GITLAB_*` variables that the scripts use. */
   readonly used = new Set<string>();
   readonly #extended = new Map<string, InputMap>();
 
@@ -60,7 +60,7 @@ export class GitlabFile {
     this.variables = this.#variables();
   }
 
-  /** With what it extends, and what all jobs have. */
+  /** Returns the job merged with the jobs that it extends and the defaults that it inherits. */
   jobOf(name: string, node: InputMap): InputMap {
     const own = this.resolved(name, node);
     if (textAt(own, 'inherit', 'default') === 'false') return own;
@@ -97,7 +97,10 @@ export class GitlabFile {
     return result;
   }
 
-  /** A variable of the file is text, one that GitLab sets a parameter. */
+  /**
+   * Returns the expression for a variable: a string literal for a constant global variable, and
+   * otherwise a parameter, which is added on first use.
+   */
   lookup(name: string, node: InputNode): string {
     const known = this.variables.get(name);
     if (known?.isParam === false && !known.text.includes('$')) return literal(known.text);
@@ -112,7 +115,7 @@ export class GitlabFile {
     return `params.${name}`;
   }
 
-  /** Variables as `env`, where they may name each other. */
+  /** Converts GitLab variables into `env` entries, turning `$NAME` references into expressions. */
   env(variables: ReadonlyMap<string, string>): Record<string, string> {
     return Object.fromEntries(
       Array.from(variables, ([name, text]) => [name, this.#value(name, text, variables)]),
@@ -132,7 +135,10 @@ export class GitlabFile {
     );
   }
 
-  /** Lists within lists, and `!reference [JOB, KEY]`, which is read as such a list. */
+  /**
+   * Flattens a script into lines. Expands nested lists and `!reference [JOB, KEY]`, which has been
+   * parsed as an ordinary list.
+   */
   script(node: InputNode | undefined, depth = 0): string[] {
     if (node === undefined) return [];
     const length = textOf(node)?.length ?? 0;
@@ -152,7 +158,10 @@ export class GitlabFile {
     return node.items.flatMap((item) => this.script(item, depth + 1));
   }
 
-  /** Those with a description are asked for when somebody starts a pipeline by hand. */
+  /**
+   * Reads the global variables. Those with a description become parameters, because GitLab prompts
+   * for them when a pipeline is started manually.
+   */
   #variables(): ReadonlyMap<string, Variable> {
     return new Map(
       namedIn(at(this.root, 'variables')).map(({ key, value }) => {
@@ -172,7 +181,7 @@ export class GitlabFile {
   }
 }
 
-/** Maps are put together, all else is replaced. */
+/** Merges maps recursively. For any other kind of value, `above` replaces `below`. */
 function merged(below: InputMap, above: InputMap): InputMap {
   const entries = new Map(entriesOf(below).map((entry) => [entry.key, entry]));
   for (const entry of entriesOf(above)) {
@@ -186,7 +195,10 @@ function merged(below: InputMap, above: InputMap): InputMap {
   return { ...above, entries: [...entries.values()] };
 }
 
-/** What files of the repository hold stands below what this one says; others are told. */
+/**
+ * Merges included local files into `root`, whose own keys take precedence. Other kinds of `include`
+ * are reported as unsupported.
+ */
 function withIncluded(root: InputMap, reading: Reading, depth = 0): InputMap {
   let result: InputMap = { ...root, entries: [] };
   for (const item of itemsOf(at(root, 'include'))) {

@@ -1,4 +1,4 @@
-/** `artifacts`: files that jobs leave, and how those behind them take them. */
+/** Translates GitLab `artifacts` into a module's outputs and the inputs of downstream modules. */
 import type { InputMap } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
 import { at, has, namedIn, textAt, textsOf, type Plain } from '../node.ts';
@@ -34,11 +34,14 @@ export function filesOf(node: InputMap, notes: Notes): Output[] {
 
 export interface TakenFiles {
   readonly inputs: Readonly<Record<string, string>>;
-  /** Puts them where they lay in the job that left them. */
+  /** Shell lines that copy each artifact to the path that it had in the job that produced it. */
   readonly copies: readonly string[];
 }
 
-/** Reports are for people: nobody gets them but those that are variables. */
+/**
+ * Returns the artifacts that a job receives from its dependencies. Reports are not passed on,
+ * except for `dotenv` reports.
+ */
 export function takenFrom(
   node: InputMap,
   before: readonly Job[],
@@ -85,7 +88,7 @@ function copyOf({ variable, path, isMany, isEnv }: Copied): string {
 
 export function outputsOf(outputs: readonly Output[]): Plain {
   return Object.fromEntries(
-    // What is not there is a warning at GitLab.
+    // Every output is optional, because a missing artifact is only a warning in GitLab.
     outputs.map(({ name, path }) => [name, { path, optional: true }]),
   );
 }

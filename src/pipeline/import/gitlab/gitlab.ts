@@ -1,4 +1,6 @@
-/** GitLab CI: each job becomes a module, stages become needs. */
+/**
+ * Imports GitLab CI files. Each job becomes a module, and the order of the stages becomes `needs`.
+ */
 import type { InputEntry, InputMap, InputNode } from '../../text/input.ts';
 import { NAME_LENGTH_MAX } from '../../limits.ts';
 import { quote } from '../../text/problems.ts';
@@ -14,7 +16,8 @@ import { both, conditionOfRefs, not, readRules, type Condition, type Ruled } fro
 
 export function isGitlab(root: InputNode): boolean {
   const services = entriesOf(root).find(({ key }) => key === 'services')?.value;
-  // A file may have nothing but what it includes, as those of docker compose.
+  // A GitLab file may consist of `include` alone. Docker Compose files also have `include`, but
+  // their `services` is a map.
   if (has(root, 'include') && services?.kind !== 'map') return true;
   return entriesOf(root).some(
     (entry) =>
@@ -60,7 +63,10 @@ const hints: Hints = {
   spec: 'name them under `params`',
 };
 
-/** What is said to the whole file. Jobs tell their own, and what `default` gives them. */
+/**
+ * Reports unsupported file-level keys. Each job reports its own keys, including those inherited
+ * from `default`.
+ */
 function restOf({ root, notes }: GitlabFile): string[] {
   const entries = ['workflow', 'spec'].flatMap(
     (key) => entriesOf(root).find((entry) => entry.key === key) ?? [],
@@ -128,7 +134,7 @@ function conditionOf(
   return { condition, standing, ruled: undefined };
 }
 
-/** Names that modules may have, each of its own. */
+/** Converts job names into valid, unique module names. */
 function moduleNames(jobs: readonly string[]): string[] {
   const taken = new Set<string>();
   return jobs.map((job) => {

@@ -1,4 +1,6 @@
-/** `$[[ inputs.NAME ]]`: text that is put in before a file is read. */
+/**
+ * Substitutes GitLab's `$[[ inputs.NAME ]]` placeholders in the text of a file before it is parsed.
+ */
 import { parseAllDocuments } from 'yaml';
 import { chargePipeline } from '../../work-limit.ts';
 import { STEPS_PER_CHARACTER } from '../limits.ts';
@@ -10,7 +12,11 @@ interface Header {
   };
 }
 
-/** @param given what whoever includes the file says; else the defaults that stand above it count. */
+/**
+ * Returns the text with its inputs substituted.
+ * @param given The inputs passed by the including file. They override the defaults in the `spec`
+ * header.
+ */
 export function withInputs(text: string, given: Readonly<Record<string, Plain>>): string {
   if (!text.includes('$[[')) return text;
   // The parser would print its warnings, which quote the file, directly to stderr.

@@ -1,4 +1,4 @@
-/** One job of GitLab CI as a module. */
+/** Translates a GitLab CI job into a module. */
 import { chargeMatrix } from '../../work-limit.ts';
 import type { InputMap } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
@@ -158,7 +158,10 @@ export function readJob(
   return module.lead(...notes.unread(node, hints));
 }
 
-/** Another pipeline: of this repository it is a part, of others it is told. */
+/**
+ * Translates a `trigger` job. A child pipeline in the same repository becomes a reusable pipeline;
+ * any other target is reported as unsupported.
+ */
 function triggered(node: InputMap, { notes, readPart }: Surroundings, module: Draft): Draft {
   const trigger = at(node, 'trigger')!;
   const [include, ...more] = itemsOf(at(trigger, 'include'));
@@ -181,12 +184,18 @@ function triggered(node: InputMap, { notes, readPart }: Surroundings, module: Dr
     .set('run', leftOut(name));
 }
 
-/** What is not there must not look as if it had gone well. */
+/**
+ * Returns the command of a job that could not be imported. It fails, so that the missing work is
+ * not mistaken for a success.
+ */
 function leftOut(name: string): string {
   return `echo ${word(`left out: ${name.replaceAll(/[^\w./@ -]/g, '')}`.trim())} >&2; exit 1`;
 }
 
-/** Rules set variables when they are the first that fits. */
+/**
+ * Translates the `variables` of a job's rules into `case()` expressions, in which the first
+ * matching rule wins.
+ */
 function ruledEnv(
   ruled: Ruled | undefined,
   variables: ReadonlyMap<string, string>,
@@ -206,7 +215,7 @@ function ruledEnv(
   );
 }
 
-/** Whether each job has a value of its own for a variable. */
+/** Whether a predefined GitLab variable has a different value in each job. */
 export function isOfJob(name: string): boolean {
   return /^CI_(?:NODE_(?:INDEX|TOTAL)|PROJECT_DIR|JOB_(?:NAME|STAGE|STATUS))$/.test(name);
 }
@@ -223,7 +232,10 @@ function variablesOfJob({ name, node }: Job, file: GitlabFile): Record<string, s
   };
 }
 
-/** Why GitLab tries again, in the words for it here. A node that is lost is no attempt. */
+/**
+ * Maps GitLab's `retry.when` reasons to error codes. Runner failures need no entry, because losing
+ * a node does not count as an attempt.
+ */
 const ends: Readonly<Record<string, readonly string[]>> = {
   script_failure: ['MODULE_EXIT', 'MODULE_SIGNAL'],
   job_execution_timeout: ['MODULE_TIMEOUT'],
@@ -247,7 +259,10 @@ interface Services {
   readonly locks: readonly string[];
 }
 
-/** Containers on the network of the machine: their ports are there, and their names are not. */
+/**
+ * Translates a job's `services` into containers on the host network. They are reachable at
+ * 127.0.0.1, but not by host name.
+ */
 function servicesOf(node: InputMap, file: GitlabFile): Services {
   const all: Record<string, Plain> = {};
   const locks = new Set<string>();
@@ -255,7 +270,7 @@ function servicesOf(node: InputMap, file: GitlabFile): Services {
   for (const item of itemsOf(at(node, 'services'))) {
     const image = textOf(item) ?? textAt(item, 'name') ?? '';
     hasDocker = true;
-    // The nodes have a docker of their own.
+    // A Docker-in-Docker service is unnecessary, because the module uses the node's own Docker.
     if (/^(?:.*\/)?docker:.*dind/.test(image)) {
       taken(item);
       continue;
@@ -370,7 +385,10 @@ function parallelOf(node: InputMap): { strategy: Plain | undefined; env: Record<
 
 const units: Readonly<Record<string, number>> = { w: 10_080, d: 1440, h: 60, m: 1, s: 1 / 60 };
 
-/** `3 hours 30 minutes`, `1h 30m` */
+/**
+ * Converts a GitLab duration such as `3 hours 30 minutes` or `1h 30m`, rounding up to whole
+ * minutes.
+ */
 function durationOf(text: string | undefined): string | undefined {
   const parts = [...(text ?? '').matchAll(/(\d+)\s*([wdhms])/gi)];
   const minutes = parts.reduce(

@@ -1,4 +1,4 @@
-/** What a job waits for, and when it is executed after that. */
+/** Computes the dependencies and the `if` condition of each GitLab job. */
 import type { InputMap, InputNode } from '../../text/input.ts';
 import { at, has, itemsOf, textAt, textOf, textsOf, type Plain } from '../node.ts';
 import type { Notes } from '../notes.ts';
@@ -6,26 +6,31 @@ import { both, type Condition } from './rules.ts';
 
 export interface Job {
   readonly name: string;
-  /** What its module is called. */
+  /** The name of the module that the job becomes. */
   readonly module: string;
   readonly node: InputMap;
   readonly stage: number;
   readonly outputs: readonly Output[];
   readonly condition: Condition;
-  /** Executed only when something has failed, or always. */
+  /** `failure()` for `when: on_failure`, `always()` for `when: always`, and otherwise undefined. */
   readonly standing: string | undefined;
 }
 
 export interface Output {
   readonly name: string;
   readonly path: string;
-  /** Its lines are variables of the jobs behind it. */
+  /**
+   * Whether this is a `dotenv` report, whose lines become environment variables in downstream jobs.
+   */
   readonly isEnv: boolean;
 }
 
 export type Needs = ReadonlyMap<string, ReadonlySet<string>>;
 
-/** What a job waits for: what it says, or all of the stages before its own. */
+/**
+ * Returns each job's dependencies: its `needs` if it has that key, and otherwise all jobs of
+ * earlier stages.
+ */
 export function needsOf(
   jobs: readonly Job[],
   byName: ReadonlyMap<string, Job>,
@@ -49,7 +54,8 @@ export function needsOf(
       }
     else
       for (const other of latestFirst)
-        // What leaves files is needed itself: they go to all stages behind it.
+        // Omit transitive dependencies, except for jobs with artifacts: GitLab passes those to all
+        // later stages.
         if (other.stage < job.stage && (!all.has(other.name) || other.outputs.length > 0))
           add(other.name);
     needs.set(job.name, own);
@@ -75,7 +81,9 @@ function needed(
   return undefined;
 }
 
-/** Whether something before it may be skipped, which keeps nobody waiting at GitLab. */
+/**
+ * Whether any upstream job may be skipped. In GitLab, a skipped job does not block downstream jobs.
+ */
 export function isUnsure(job: Job, needs: Needs, byName: ReadonlyMap<string, Job>): boolean {
   const seen = new Set<string>();
   const open = [...needs.get(job.name)!];
@@ -95,7 +103,7 @@ export function conditionText({ condition, standing }: Job, unsure: boolean): Pl
   return all === true ? undefined : all;
 }
 
-/** Whether a job gets the files of another one. */
+/** Whether the job `node` downloads the artifacts of the job called `name`. */
 export function isTaken(node: InputMap, name: string): boolean {
   const isRefused = itemsOf(at(node, 'needs')).some(
     (item) => textAt(item, 'job') === name && textAt(item, 'artifacts') === 'false',

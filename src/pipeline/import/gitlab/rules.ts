@@ -1,4 +1,4 @@
-/** Conditions of GitLab CI (`rules`, `only`, `except`) in the words of a pipeline. */
+/** Translates GitLab's `rules`, `only` and `except` into `if` expressions. */
 import type { InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
 import { literal } from '../../expressions/renaming.ts';
@@ -7,10 +7,10 @@ import { at, itemsOf, textAt, textOf, textsOf } from '../node.ts';
 import type { Notes } from '../notes.ts';
 import { variablesOf } from './variables.ts';
 
-/** An expression, or what is always so. */
+/** An expression, or a boolean if the result is known at import time. */
 export type Condition = string | boolean;
 
-/** Gives a variable as an expression. */
+/** Returns the expression for a GitLab variable. */
 export type Lookup = (name: string, node: InputNode) => string;
 
 export function both(a: Condition, b: Condition): Condition {
@@ -31,9 +31,12 @@ export function not(a: Condition): Condition {
 
 export interface Ruled {
   readonly condition: Condition;
-  /** Whether it may fail; undefined where no rule says it. */
+  /** Whether the job is allowed to fail. Undefined if no rule sets `allow_failure`. */
   readonly tolerated: boolean | undefined;
-  /** What rules set, each with what has to hold: the first that does counts. Undefined: what it is otherwise. */
+  /**
+   * For each variable that a rule sets, the condition and value of every rule, in order. The first
+   * true condition wins, and an undefined value keeps the variable's default.
+   */
   readonly variables: ReadonlyMap<string, readonly (readonly [Condition, string | undefined])[]>;
 }
 
@@ -43,7 +46,7 @@ interface Rule {
   readonly runs: Condition;
 }
 
-/** The first rule that fits decides. */
+/** Translates a job's `rules`. The first rule that matches decides whether the job runs. */
 export function readRules(
   rules: InputNode,
   notes: Notes,
@@ -62,7 +65,7 @@ export function readRules(
       };
     });
   let condition: Condition = false;
-  // What fits and is executed needs no "not" in front of the rest.
+  // If a matching rule always runs the job, `fits || rest` is enough and `!fits` can be omitted.
   for (const { fits, runs } of all.toReversed())
     condition =
       runs === true
@@ -99,7 +102,7 @@ function variablesBy(rules: readonly Rule[]): Ruled['variables'] {
 const tokenPattern =
   /\s*(&&|\|\||==|!=|=~|!~|!|\(|\)|\$\{?\w+\}?|"[^"]*"|'[^']*'|\/(?:\\.|[^/\\])*\/i?|null|\S+)/y;
 
-/** @returns true, with a note, where it cannot be said. */
+/** Translates the `if` of a rule. If that is not possible, adds a note and returns false. */
 function conditionOf(written: string, node: InputNode, notes: Notes, lookup: Lookup): Condition {
   const parts: string[] = [];
   tokenPattern.lastIndex = 0;
@@ -140,7 +143,10 @@ function nameOf(variable: string): string {
   return variable.replaceAll(/[${}]/g, '');
 }
 
-/** Patterns that are a beginning, an end, a part, or one of several of them. */
+/**
+ * Translates a regular expression into an exact, prefix, suffix or substring test, or an
+ * alternation of these. Returns undefined for more complex patterns.
+ */
 function patternTest(value: string, pattern: string): string | undefined {
   const inner = /^\/(.*)\/i?$/.exec(pattern)?.[1];
   if (inner === undefined) return undefined;
@@ -151,7 +157,7 @@ function patternTest(value: string, pattern: string): string | undefined {
 
 const ALTERNATIVES_MAX = 20;
 
-/** `^(a|b)$` is `^a$` or `^b$`. */
+/** Splits a pattern into its alternatives: `^(a|b)$` becomes `^a$` and `^b$`. */
 function alternativesOf(inner: string): string[] {
   const [, before, group, after] = /^([^()|]*)\((?:\?:)?([^()]*)\)([^()|]*)$/.exec(inner) ?? [];
   const parts = (group ?? inner).split('|');
@@ -182,7 +188,10 @@ const sources: Readonly<Record<string, string>> = {
   web: 'web',
 };
 
-/** `only` and `except`: one of the refs has to fit. */
+/**
+ * Translates the value of `only` or `except` into a condition that is true if any of its refs
+ * matches.
+ */
 export function conditionOfRefs(refs: InputNode, notes: Notes, lookup: Lookup): Condition {
   if (refs.kind === 'map') {
     const given = at(refs, 'refs');

@@ -1,4 +1,7 @@
-/** `variables` of a job or a rule: text, or a map with a `value`. */
+/**
+ * Reads the `variables` of a GitLab job or rule. Each is either a string or a map with a `value`
+ * key.
+ */
 import type { InputNode } from '../../text/input.ts';
 import { namedIn, textAt, textOf } from '../node.ts';
 
