@@ -30,8 +30,8 @@ const formats: readonly Format[] = [
   { name: 'GitLab CI', is: isGitlab, read: readGitlab },
 ];
 
-const UNDERSTOOD =
-  'workflows of GitHub Actions, GitLab CI and Argo, and recorded ones (WfFormat 1.0 to 1.6)';
+const SUPPORTED =
+  'GitHub Actions, GitLab CI and Argo workflows, and recorded workflows in WfFormat 1.0 to 1.6';
 
 /**
  * Whether the text looks like a recorded workflow (WfFormat): JSON without the typical keys of the
@@ -87,7 +87,7 @@ function importOne(
   if (text.length > PIPELINE_FILE_BYTES_MAX)
     throw new SkeinError(
       'PIPELINE_INVALID',
-      `${file} has ${text.length} characters; a workflow has at most ${PIPELINE_FILE_BYTES_MAX}`,
+      `${file} has ${text.length} characters, but the limit for a workflow is ${PIPELINE_FILE_BYTES_MAX}`,
     );
   const sources = new Sources(readBeside);
   const roots = sources.first(file, withInputs(text, {}));
@@ -98,8 +98,8 @@ function importOne(
       .map(({ key }) => oneLine(key));
     throw new SkeinError(
       'PIPELINE_INVALID',
-      `${file} is no workflow that is understood${keys.length === 0 ? '' : `: it has ${keys.join(', ')}`}`,
-      { hint: `Understood are ${UNDERSTOOD}.` },
+      `${file} is not in a supported workflow format${keys.length === 0 ? '' : `; its top-level keys are ${keys.join(', ')}`}`,
+      { hint: `Skein imports ${SUPPORTED}.` },
     );
   }
   const format = formats.find(({ is }) => is(root))!;
@@ -109,14 +109,21 @@ function importOne(
   if (modules === 0)
     throw new SkeinError(
       'PIPELINE_INVALID',
-      [`${file} has no job`, ...notes.all().map(({ line, what }) => `line ${line}: ${what}`)]
+      [
+        `${file} has no jobs to import`,
+        ...notes.all().map(({ line, what }) => `line ${line}: ${what}`),
+      ]
         .slice(0, 10)
         .join('\n'),
     );
   for (const other of roots)
     // A GitLab `spec` header only declares inputs, whose defaults have already been substituted.
     if (other !== root && !has(other, 'spec'))
-      notes.add(other, 'another document of this file', 'import it as a file of its own');
+      notes.add(
+        other,
+        'this YAML document was not imported',
+        'move it to its own file and import that',
+      );
   return {
     file,
     name: '',

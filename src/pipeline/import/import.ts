@@ -49,15 +49,15 @@ export function importWorkflow(
   if (text.length > WORKFLOW_FILE_BYTES_MAX)
     throw new SkeinError(
       'PIPELINE_INVALID',
-      `${file} has ${text.length} characters; a workflow has at most ${WORKFLOW_FILE_BYTES_MAX}`,
+      `${file} has ${text.length} characters, but the limit for a workflow is ${WORKFLOW_FILE_BYTES_MAX}`,
     );
   const workflow = read(file, text);
   for (const { id, runtimeSeconds = 0 } of workflow.tasks) {
     if (runtimeSeconds * scale * 1000 <= TIMEOUT_MS_MAX) continue;
     throw new SkeinError(
       'PIPELINE_INVALID',
-      `${file}: task ${quote(id)} takes ${formatDuration(runtimeSeconds * scale * 1000)}; a module takes at most ${formatDuration(TIMEOUT_MS_MAX)}`,
-      { hint: 'Make all tasks shorter with --scale.' },
+      `${file}: task ${quote(id)} takes ${formatDuration(runtimeSeconds * scale * 1000)}, but a module can run for at most ${formatDuration(TIMEOUT_MS_MAX)}`,
+      { hint: 'Use --scale to shorten all run times.' },
     );
   }
   const yaml = writePipeline(workflow, { file, scale, burn });
@@ -65,7 +65,7 @@ export function importWorkflow(
   if (bytes > PIPELINE_FILE_BYTES_MAX)
     throw new SkeinError(
       'PIPELINE_INVALID',
-      `${file} makes a pipeline of ${bytes} bytes; a pipeline file has at most ${PIPELINE_FILE_BYTES_MAX}`,
+      `${file} would become a pipeline of ${bytes} bytes, but the limit for a pipeline file is ${PIPELINE_FILE_BYTES_MAX}`,
     );
   return { workflow, yaml, notes: notesOn(workflow, scale) };
 }
@@ -77,7 +77,7 @@ function read(file: string, text: string): RecordedWorkflow {
     if (!isSkeinError(error)) throw error;
     throw new SkeinError(error.code, error.message, {
       ...error.data,
-      hint: 'What is read of a recorded workflow is listed in docs/planning.md.',
+      hint: 'See docs/pipelines/import.md for the WfFormat fields that Skein reads.',
     });
   }
 }
@@ -90,9 +90,9 @@ function notesOn({ tasks }: RecordedWorkflow, scale: number): string[] {
   const notes: string[] = [];
   if (unknown > 0)
     notes.push(
-      `${count(unknown)} without a recorded run time: the modules end at once, and plans take the average of the others for them`,
+      `${count(unknown)} without a recorded run time: such modules finish immediately, and the planner assumes the average duration of the others`,
     );
-  if (short > 0) notes.push(`${count(short)} below half a millisecond: planned as 1 ms`);
+  if (short > 0) notes.push(`${count(short)} shorter than half a millisecond: planned as 1 ms`);
   return notes;
 }
 

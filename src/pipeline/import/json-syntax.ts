@@ -25,12 +25,12 @@ type Expected =
 
 const words: Readonly<Record<Expected, string>> = {
   value: 'a value',
-  'value or end': 'a value, or ] as the end of the list',
+  'value or end': 'a value, or ] to close the list',
   key: 'a key in double quotes',
-  'key or end': 'a key in double quotes, or } as the end of the map',
+  'key or end': 'a key in double quotes, or } to close the map',
   colon: 'a colon between a key and its value',
   'comma or end': 'a comma, or the end of the map or list',
-  nothing: 'nothing more',
+  nothing: 'the end of the text',
 };
 
 /** Returns the first syntax error, or undefined if the text is valid JSON. */

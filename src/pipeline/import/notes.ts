@@ -30,10 +30,28 @@ export function unless(usual: RegExp, instead: string): (value: InputNode) => st
   return (value) => (usual.test(textOf(value) ?? '?') ? undefined : instead);
 }
 
+/** The wording of the note for an unsupported key. `fallback` is used if the key has no hint. */
+interface Wording {
+  readonly verdict: string;
+  readonly fallback: string;
+}
+
+const usualWording: Wording = { verdict: 'is not supported', fallback: 'Skein has no equivalent' };
+
+/**
+ * Notes on a GitHub Actions step are also written into the module's command as shell comments. The
+ * command is part of the cache key and the request key, so rewording such a note changes both keys
+ * when the workflow is imported again.
+ */
+export const commandWording: Wording = {
+  verdict: 'cannot be said',
+  fallback: 'there is no word for it',
+};
+
 export class Notes {
   readonly #sources: Sources;
   readonly #all = new Map<string, ImportNote>();
-  readonly #told = new Set<string>();
+  readonly #suggested = new Set<string>();
 
   constructor(sources: Sources) {
     this.#sources = sources;
@@ -41,29 +59,33 @@ export class Notes {
 
   /**
    * Records a note and returns it as the text of a comment. The comment includes `instead` only the
-   * first time that suggestion is made.
+   * first time that its `topic` comes up.
    */
-  add({ span }: { readonly span: Span }, what: string, instead: string): string {
+  add({ span }: { readonly span: Span }, what: string, instead: string, topic = instead): string {
     const { file, line } = this.#sources.placeOf(span.start);
     const note = { file, line, what: oneLine(what), instead: oneLine(instead) };
     this.#all.set(JSON.stringify(note), note);
-    const isTold = this.#told.has(note.instead);
-    this.#told.add(note.instead);
-    return `${file === '' ? '' : `${oneLine(file)}, `}line ${line}: ${note.what}${isTold ? '' : `: ${note.instead}`}`;
+    const isRepeat = this.#suggested.has(oneLine(topic));
+    this.#suggested.add(oneLine(topic));
+    return `${file === '' ? '' : `${oneLine(file)}, `}line ${line}: ${note.what}${isRepeat ? '' : `: ${note.instead}`}`;
   }
 
   /**
    * Adds a note for every unread key under `node`. Call it only after all supported keys have been
    * read.
    */
-  unread(node: InputNode | undefined, hints: Hints, within = ''): string[] {
+  unread(node: InputNode | undefined, hints: Hints, within = '', wording = usualWording): string[] {
     return unread(node).flatMap((entry) => {
-      const hint = hintOf(entry, hints);
+      const specific = hintOf(entry, hints);
+      const hint = specific ?? wording.fallback;
       const instead = typeof hint === 'function' ? hint(entry.value) : hint;
       if (instead === undefined) return [];
       const above = entry.path.at(-2) ?? within;
-      const what = `${quote(entry.key)}${above === '' ? '' : ` of ${quote(above)}`} cannot be said`;
-      return [this.add({ span: entry.keySpan }, what, instead)];
+      const what = `${quote(entry.key)}${above === '' ? '' : ` of ${quote(above)}`} ${wording.verdict}`;
+      // The fallbacks of both wordings count as the same suggestion.
+      return [
+        this.add({ span: entry.keySpan }, what, instead, specific === undefined ? '' : instead),
+      ];
     });
   }
 
@@ -75,12 +97,12 @@ export class Notes {
   }
 }
 
-function hintOf({ path }: Unread, hints: Hints): Hints[string] {
+function hintOf({ path }: Unread, hints: Hints): Hints[string] | undefined {
   for (let from = 0; from < path.length; from++) {
     const end = path.slice(from).join('.');
     if (Object.hasOwn(hints, end)) return hints[end]!;
   }
-  return hints['*'] ?? 'there is no word for it';
+  return hints['*'];
 }
 
 /**

@@ -48,7 +48,7 @@ export class Sources {
    */
   beside(file: string, change: (text: string) => string = (text) => text): InputNode | string {
     const text = this.#readBeside(file);
-    if (text === undefined) return 'is not there';
+    if (text === undefined) return 'was not found';
     const changed = change(text);
     chargePipeline(STEPS_PER_INCLUDE + changed.length, `including ${quote(file)}`);
     const key = `${file}\n${changed}`;
@@ -66,12 +66,12 @@ export class Sources {
 
   #readNew(file: string, text: string): InputNode | string {
     if (this.#texts.length > FILES_MAX || text.length > PIPELINE_FILE_BYTES_MAX)
-      return 'is too much to read';
+      return 'exceeds the limit on the size or number of included files';
     try {
       return this.#read(file, file, text).at(-1) ?? 'is empty';
     } catch (error) {
       if (!isSkeinError(error)) throw error;
-      return 'is no YAML that can be read';
+      return 'is not valid YAML';
     }
   }
 

@@ -91,7 +91,7 @@ function readVersion(root: JsonMap, fields: JsonFields): string {
   const version =
     typeof value === 'string' ? value : JSON.stringify(value ?? '').replaceAll('"', '');
   if (version !== '' && !/^1\.[0-6](?:$|[.-])/.test(version))
-    fields.add(['schemaVersion'], `WfFormat ${quote(version)} cannot be read`, {
+    fields.add(['schemaVersion'], `WfFormat ${quote(version)} is not supported`, {
       allowed: VERSIONS,
     });
   return version;
@@ -107,7 +107,7 @@ function engineOf(root: JsonMap): string {
 function listOfTasks(value: unknown, path: JsonPath, fields: JsonFields): readonly unknown[] {
   const list = fields.list(value, path) ?? [];
   if (list.length <= WORKFLOW_TASKS_MAX) return list;
-  fields.add(path, `${list.length} tasks are too many`, {
+  fields.add(path, `the workflow has too many tasks (${list.length})`, {
     allowed: `at most ${WORKFLOW_TASKS_MAX}`,
   });
   return [];
@@ -128,8 +128,8 @@ function splitTasks(workflow: JsonMap, execution: JsonMap, fields: JsonFields): 
     const id = task === undefined ? undefined : fields.text(task, 'id', path);
     if (task === undefined || id === undefined) continue;
     if (measured.has(id))
-      fields.add(path, `${quote(pathText(path))}: task ${quote(id)} is measured twice`, {
-        allowed: 'one entry a task',
+      fields.add(path, `${quote(pathText(path))}: task ${quote(id)} has two execution records`, {
+        allowed: 'one record per task',
       });
     measured.set(id, measuredOf(task, path, fields));
   }
@@ -161,7 +161,7 @@ function splitTasks(workflow: JsonMap, execution: JsonMap, fields: JsonFields): 
     if (typeof id !== 'string' || ids.has(id)) continue;
     fields.add(
       [...executionPath, i, 'id'],
-      `the measured task ${quote(id)} is not among \`workflow.specification.tasks\``,
+      `task ${quote(id)} has an execution record but is not in \`workflow.specification.tasks\``,
       { hint: didYouMean(suggest(id, ids)) },
     );
   }
@@ -210,7 +210,7 @@ function draftOf(
 ): Draft[] {
   if (id === undefined || id === '') {
     fields.add(path, `${quote(pathText(path))} has no name`, {
-      allowed: '`id`, or `name`, with a string',
+      allowed: 'a non-empty `id` or `name`',
     });
     return [];
   }
@@ -269,7 +269,7 @@ function joinTasks(drafts: readonly Draft[], fields: JsonFields): RecordedTask[]
       fields.add(
         path,
         `two tasks are named ${quote(id)}: ${quote(pathText(drafts[first]!.path))} and ${quote(pathText(path))}`,
-        { allowed: 'a name of its own for each task' },
+        { allowed: 'a unique name for each task' },
       );
     else positions.set(id, i);
   }
@@ -344,7 +344,7 @@ function refuseCycle(
       : [...cycle.slice(0, CYCLE_SHOWN_MAX - 1), `… (${cycle.length - CYCLE_SHOWN_MAX + 1} more)`];
   fields.add(
     [...drafts[at]!.path, 'parents'],
-    `tasks wait for each other in a circle: ${[...shown, cycle[0]!].join(' → ')}`,
+    `the tasks form a dependency cycle: ${[...shown, cycle[0]!].join(' → ')}`,
     { allowed: 'a graph without cycles' },
   );
 }

@@ -68,7 +68,7 @@ modules:
   assert.equal((await execute(t, yaml, 'D')).printed, "it's!\n");
 });
 
-test('parameters that a task leaves, its text, and a shell that goes on after a failure', async (t) => {
+test('output parameters, the result, and a shell that continues after a failed command', async (t) => {
   const { yaml } = await importWritten(
     t,
     workflow(
@@ -91,13 +91,13 @@ ${say}`,
   );
 });
 
-test('a template that uses itself is told, and fails there', async (t) => {
+test('a recursive template is reported and becomes a failing module', async (t) => {
   const { yaml, notes } = await importWritten(t, workflow('- { name: A, template: main }', say));
-  assert.match(notes.join(), /^\d+ the template `main` uses itself: write the loop/);
+  assert.match(notes.join(), /^\d+ the template `main` is recursive: write the loop/);
   assert.notEqual((await execute(t, yaml, 'A')).code, 0);
 });
 
-test('files go from task to task, through templates with tasks, too', async (t) => {
+test('artifacts pass between tasks, also through nested templates', async (t) => {
   const { yaml, notes } = await importWritten(
     t,
     workflow(
@@ -116,7 +116,7 @@ test('files go from task to task, through templates with tasks, too', async (t) 
     ),
   );
   assert.deepEqual(
-    notes.map((note) => note.split(' cannot')[0]),
+    notes.map((note) => note.split(' is not supported')[0]),
     ['17 `maxDuration` of `backoff`'],
   );
   assert.match(yaml, /A\/make:[^]*retry: \{ attempts: 3, backoff: 10s, factor: 2 \}/);
@@ -125,7 +125,7 @@ test('files go from task to task, through templates with tasks, too', async (t) 
   assert.match(yaml, /^ {6}cat data\/in more$/m);
 });
 
-test('hooks are modules behind the others', async (t) => {
+test('hooks become modules that run after the others', async (t) => {
   const { yaml, notes } = await importWritten(
     t,
     workflow(

@@ -30,13 +30,13 @@ const cases: readonly (readonly [string, string, readonly (string | RegExp)[]])[
   [
     'a later version',
     document([{ id: 'a' }], { schemaVersion: '2.1' }),
-    ['1:33 WfFormat `2.1` cannot be read | allowed 1.0 to 1.6'],
+    ['1:33 WfFormat `2.1` is not supported | allowed 1.0 to 1.6'],
   ],
   ['no tasks', document([]), [/^1:\d+ the workflow has no tasks \| allowed at least one task$/]],
   [
     'a task without a name',
     '{"workflow": {"tasks": [\n{"runtime": 1}]}}',
-    ['2:1 `workflow.tasks[0]` has no name | allowed `id`, or `name`, with a string'],
+    ['2:1 `workflow.tasks[0]` has no name | allowed a non-empty `id` or `name`'],
   ],
   [
     'negative run time',
@@ -75,28 +75,28 @@ const cases: readonly (readonly [string, string, readonly (string | RegExp)[]])[
     'one name twice',
     '{"workflow": {"tasks": [{"name": "a"},\n{"name": "a"}]}}',
     [
-      '2:1 two tasks are named `a`: `workflow.tasks[0]` and `workflow.tasks[1]` | allowed a name of its own for each task',
+      '2:1 two tasks are named `a`: `workflow.tasks[0]` and `workflow.tasks[1]` | allowed a unique name for each task',
     ],
   ],
   [
-    'a circle',
+    'a cycle',
     '{"workflow": {"tasks": [{"name": "a", "parents": ["c"]},{"name": "b", "parents": ["a"]},{"name": "c", "parents": ["b"]},{"name": "d", "parents": ["c"]}]}}',
-    [
-      /^1:50 tasks wait for each other in a circle: a → c → b → a \| allowed a graph without cycles$/,
-    ],
+    [/^1:50 the tasks form a dependency cycle: a → c → b → a \| allowed a graph without cycles$/],
   ],
-  ['itself', '{"workflow": {"tasks": [{"name": "a", "parents": ["a"]}]}}', [/circle: a → a/]],
+  ['itself', '{"workflow": {"tasks": [{"name": "a", "parents": ["a"]}]}}', [/cycle: a → a/]],
   [
     'measured, but not in the graph',
     '{"workflow": {"specification": {"tasks": [{"id": "align_1"}]}, "execution": {"tasks": [\n{"id": "alignn_1"}]}}}',
     [
-      '2:8 the measured task `alignn_1` is not among `workflow.specification.tasks` | did you mean `align_1`?',
+      '2:8 task `alignn_1` has an execution record but is not in `workflow.specification.tasks` | did you mean `align_1`?',
     ],
   ],
   [
     'measured twice',
     '{"workflow": {"specification": {"tasks": [{"id": "a"}]}, "execution": {"tasks": [{"id": "a"},\n{"id": "a"}]}}}',
-    ['2:1 `workflow.execution.tasks[1]`: task `a` is measured twice | allowed one entry a task'],
+    [
+      '2:1 `workflow.execution.tasks[1]`: task `a` has two execution records | allowed one record per task',
+    ],
   ],
 ];
 
@@ -111,7 +111,7 @@ for (const [what, text, expected] of cases) {
   });
 }
 
-test('scales that are none, and a task that is too long for a module', async () => {
+test('invalid scales and a task that is too long for a module are rejected', async () => {
   const text = document([{ id: 'a', runtimeInSeconds: 2_000_000 }]);
   for (const scale of [0, -1, Number.NaN, 1e9])
     await failure(() => importWorkflow(text, { file: 'w', scale }), 'OPTION_INVALID');
@@ -119,7 +119,10 @@ test('scales that are none, and a task that is too long for a module', async () 
     () => importWorkflow(text, { file: 'w', scale: 2 }),
     'PIPELINE_INVALID',
   );
-  assert.match(error.message, /^w: task `a` takes 46 d 7 h; a module takes at most 24 d$/);
+  assert.match(
+    error.message,
+    /^w: task `a` takes 46 d 7 h, but a module can run for at most 24 d$/,
+  );
 });
 
 test('more problems than are listed are counted', async () => {
@@ -183,7 +186,7 @@ test('any value in any place is either imported into a pipeline that loads, or r
           // The only error without a list of located problems is the one for a task that runs too
           // long. It names the task instead.
           if (error.data['problems'] === undefined)
-            assert.match(error.message, /task `.+` takes .+; a module takes at most/);
+            assert.match(error.message, /task `.+` takes .+, but a module can run for at most/);
           for (const { line, column } of (error.data['problems'] ?? []) as Problem[])
             assert.ok(line > 0 && column > 0, error.message);
         }
@@ -193,7 +196,7 @@ test('any value in any place is either imported into a pipeline that loads, or r
   );
 });
 
-test('the place of a value is where the text has it', () => {
+test('placeOf finds the span of any value', () => {
   fc.assert(
     fc.property(fc.jsonValue(), fc.nat(), fc.constantFrom(0, 2), (value, pick, indent) => {
       const text = `\n${JSON.stringify(value, null, indent)} `;
@@ -207,7 +210,7 @@ test('the place of a value is where the text has it', () => {
   );
 });
 
-test('a text is JSON where nothing is found wrong with it, and only there', () => {
+test('syntaxFault agrees with JSON.parse', () => {
   const broken = fc
     .tuple(
       fc.json(),

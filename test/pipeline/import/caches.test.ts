@@ -65,7 +65,7 @@ jobs:
   assert.match(command, /cache-hit=\$SKEIN_CACHE_HIT/);
 });
 
-test('a cache of GitLab that is kept anew after each job has a new key in each run', async (t) => {
+test('a GitLab cache with a fixed key gets a new key in each run', async (t) => {
   const modules = await imported(
     t,
     `default: { cache: { key: all, paths: [.npm/] } }

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { execute, importWritten } from './written.ts';
 
-test('jobs, steps, matrix, tools and files become words of a pipeline', async (t) => {
+test('jobs, steps, matrix, tools and files become pipeline keys', async (t) => {
   const { yaml, notes } = await importWritten(
     t,
     `name: ci
@@ -74,11 +74,11 @@ modules:
 `,
   );
   assert.deepEqual(notes, [
-    '20 `github.ref` is set by GitHub: it is the parameter github_ref here, empty unless you give -p github_ref=VALUE',
+    '20 `github.ref` is set by GitHub: it became the parameter github_ref, which is empty unless you pass -p github_ref=VALUE',
   ]);
 });
 
-test('steps see what they see there: variables, outputs and paths of those before, and nothing else', async (t) => {
+test('steps inherit only the variables, outputs and paths that earlier steps publish', async (t) => {
   const { yaml } = await importWritten(
     t,
     `jobs:
@@ -116,7 +116,7 @@ test('steps see what they see there: variables, outputs and paths of those befor
   assert.deepEqual([code, output], [0, 'long=a b c\nsum=1+\n'.replace('a b c', 'a b\nc')]);
 });
 
-test('steps with always() and failure() run when the others have ended, and a failure stays one', async (t) => {
+test('steps with always() and failure() run after the others and keep the exit code', async (t) => {
   const { yaml } = await importWritten(
     t,
     `on: { workflow_dispatch: { inputs: { code: { type: number, default: 0 } } } }
@@ -136,7 +136,7 @@ jobs:
   assert.deepEqual([bad.code, bad.printed], [3, 'first\nfailed\nfailure\n']);
 });
 
-test('secrets are read from the node, and never stand in the file', async (t) => {
+test('secrets are read from the node, and never written to the file', async (t) => {
   const { yaml, notes } = await importWritten(
     t,
     `env: { TOKEN: "\${{ secrets.DEPLOY }}" }
@@ -148,10 +148,13 @@ jobs:
   );
   const { printed } = await execute(t, yaml, 'a', { env: { DEPLOY: 'one', OTHER: 'two' } });
   assert.equal(printed, 'one two\n');
-  assert.match(notes.join('\n'), /^1 the secret `DEPLOY`: start the nodes.*\n5 the secret `OTHER`/);
+  assert.match(
+    notes.join('\n'),
+    /^1 the secret `DEPLOY` is not imported: set the environment variable DEPLOY .*\n5 the secret `OTHER`/,
+  );
 });
 
-test('a workflow that lies beside is a pipeline of its own; one that does not is told', async (t) => {
+test('a local reusable workflow becomes its own pipeline, and a remote one is reported', async (t) => {
   const workflow = `jobs:
   here: { uses: ./.github/workflows/part.yml, with: { what: 7 } }
   there: { uses: somebody/else/.github/workflows/x.yml@v1, needs: here }
@@ -172,16 +175,16 @@ jobs:
   });
   assert.match(yaml, /here:\n {4}uses: \.\/part\.yaml\n {4}with: \{ what: 7 \}/);
   assert.deepEqual(notes, [
-    '3 the workflow `somebody/else/.github/workflows/x.yml@v1` lies elsewhere: import it too, and name the pipeline in `uses` in place of `run`',
+    '3 the workflow `somebody/else/.github/workflows/x.yml@v1` is not in this repository: import it separately, then replace `run` with a `uses` that refers to the result',
   ]);
   const alone = await importWritten(t, workflow);
   assert.match(
     alone.notes.join('\n'),
-    /^2 the workflow `\.\/\.github\/workflows\/part\.yml` is not there/,
+    /^2 the workflow `\.\/\.github\/workflows\/part\.yml` was not found/,
   );
 });
 
-test('concurrency is the same word', async (t) => {
+test('concurrency is kept', async (t) => {
   const head = 'name: CI\njobs: { a: { runs-on: ubuntu-latest, steps: [{ run: make }] } }\n';
   const short = await importWritten(t, `${head}concurrency: deploy`);
   assert.match(short.yaml, /^concurrency: deploy$/m);
@@ -200,7 +203,7 @@ test('concurrency is the same word', async (t) => {
   assert.match(yaml, /cancel-in-progress: true/);
 });
 
-test('what has no word stands in the list and at its place', async (t) => {
+test('unsupported features get a note and a comment in the pipeline', async (t) => {
   const { yaml, notes } = await importWritten(
     t,
     `on: [push]
@@ -219,10 +222,10 @@ jobs:
   );
   const told = notes.map((note) => note.replace(/^(\d+) ([^:]*).*/, '$1 $2'));
   assert.deepEqual(told, [
-    '1 nothing starts a run by itself (push)',
-    '2 `permissions` cannot be said',
+    '1 triggers are not supported (push)',
+    '2 `permissions` is not supported',
     '6 the image `node',
-    "8 the condition `hashFiles('x') != ''`",
+    "8 the condition `hashFiles('x') != ''` cannot be converted",
     '10 there is no action `somebody/action`',
     '11 the step `Tell` is left out',
   ]);
@@ -232,7 +235,7 @@ jobs:
   assert.match(yaml, /^ {6}echo stays$/m);
 });
 
-test('a job of which nothing is left fails; beside commands an action that is left out is named', async (t) => {
+test('a job with only unsupported actions fails; a job that also has commands logs them', async (t) => {
   const { yaml } = await importWritten(
     t,
     `jobs:
@@ -249,7 +252,7 @@ test('a job of which nothing is left fails; beside commands an action that is le
   assert.match(yaml, /part:[^]*echo 'left out: some\/deploy' >&2/);
 });
 
-test('how steps have ended, and variables of several lines', async (t) => {
+test('step outcomes and multi-line variables', async (t) => {
   const { yaml } = await importWritten(
     t,
     `jobs:
@@ -271,7 +274,7 @@ test('how steps have ended, and variables of several lines', async (t) => {
   });
 });
 
-test('steps of an own action take the place of the one that uses it', async (t) => {
+test('a local action is inlined', async (t) => {
   const { yaml, notes } = await importWritten(
     t,
     `on: { workflow_dispatch: { inputs: { who: { default: you } } } }
@@ -298,12 +301,12 @@ runs:
   const { printed, output } = await execute(t, yaml, 'all', { params: { who: 'me' } });
   assert.deepEqual([printed, output], ['tools/greet\nhello me!\n', 'said=hello me!\n']);
   assert.deepEqual(
-    notes.map((note) => note.split(' cannot')[0]),
+    notes.map((note) => note.split(' is not supported')[0]),
     ['tools/greet/action.yml:7 `timeout-minutes` of `steps`'],
   );
 });
 
-test('services are containers beside the command, on the port that the workflow says or a free one', async (t) => {
+test('services become containers on the given port or a free one', async (t) => {
   const { yaml } = await importWritten(
     t,
     `jobs:
@@ -325,7 +328,7 @@ test('services are containers beside the command, on the port that the workflow 
   assert.match(yaml, /ping \$\{REDIS_PORT\} 5432/);
 });
 
-test('another workflow for each combination', async (t) => {
+test('a reusable workflow with a matrix', async (t) => {
   const { yaml, notes } = await importWritten(
     t,
     `jobs:
@@ -344,7 +347,7 @@ jobs: { go: { runs-on: ubuntu-latest, steps: [{ run: "echo \${{ inputs.to }}" }]
   assert.match(yaml, /strategy: \{ matrix: \{ to: \[eu, us\] \} \}\n {4}uses: \.\/part\.yaml/);
 });
 
-test('shells by other names, inputs that nobody declares, and files of the job itself', async (t) => {
+test('shell aliases, undeclared inputs, and artifacts of the same job', async (t) => {
   const { yaml, notes } = await importWritten(
     t,
     `defaults: { run: { shell: powershell } }
@@ -426,7 +429,7 @@ jobs:
   assert.doesNotMatch(JSON.stringify(notes), /matrix|fail-fast|continue-on-error/);
 });
 
-test('an input that is required and has a default is nothing to be told of', async (t) => {
+test('a required input with a default needs no note', async (t) => {
   const { notes } = await importWritten(
     t,
     `on: { workflow_dispatch: { inputs: { level: { required: true, default: 3 } } } }

@@ -62,7 +62,7 @@ test('stages, extends, rules, matrix and artifacts', async (t) => {
     [
       '22 `$CI_COMMIT_TAG` is set by GitLab',
       '23 `$CI_COMMIT_BRANCH` is set by GitLab',
-      '24 `release` waits for somebody',
+      '24 `release` is a manual job',
     ],
   );
   const { printed } = await execute(t, yaml, 'compile');
@@ -70,7 +70,7 @@ test('stages, extends, rules, matrix and artifacts', async (t) => {
   assert.equal((await execute(t, yaml, 'flaky')).code, 3);
 });
 
-test('what has no word is told with its line; a job that extends itself is none', async (t) => {
+test('unsupported keys and invalid extends are reported with their lines', async (t) => {
   const { notes } = await importWritten(
     t,
     `include: other.yml
@@ -81,18 +81,18 @@ b: { extends: .gone, script: ls, only: { changes: [x] } }
   assert.deepEqual(
     notes.map((note) => note.split(': ')[0]),
     [
-      '1 `other.yml`, which is included, is not there',
+      '1 the include `other.yml` was not found',
       '2 `extends',
-      '2 the service `redis` is found at 127.0.0.1, not by its name',
-      '2 the image `node`',
-      '2 `expire_in` of `artifacts` cannot be said',
+      '2 the service `redis` is reachable at 127.0.0.1, not by its host name',
+      '2 the image `node` is not used',
+      '2 `expire_in` of `artifacts` is not supported',
       '3 `extends',
-      '3 `changes` of `only` cannot be said',
+      '3 `changes` of `only` is not supported',
     ],
   );
 });
 
-test('what files of the repository hold stands below what the file says', async (t) => {
+test('the main file overrides included files', async (t) => {
   const { yaml, notes } = await importWritten(
     t,
     `include: [/ci/base.yml, { local: ci/more.yml }]
@@ -107,12 +107,12 @@ build: { extends: .base, variables: { B: own } }
   );
   assert.equal((await execute(t, yaml, 'build')).printed, 'own own base\n');
   assert.deepEqual(
-    notes.map((note) => note.split(' cannot')[0]),
+    notes.map((note) => note.split(' is not supported')[0]),
     ['ci/more.yml:1 `coverage`'],
   );
 });
 
-test('rules set variables and say who may fail; exit codes are tolerated and tried again', async (t) => {
+test('rules set variables and allow_failure; exit codes can be tolerated or retried', async (t) => {
   const { yaml } = await importWritten(
     t,
     `a:
@@ -147,7 +147,7 @@ c: { retry: { max: 2, when: runner_system_failure }, rules: [{ allow_failure: tr
   assert.match(yaml, /^ {2}c:\n(?! {4}retry)(?: {4}.*\n)*? {4}continue-on-error: true/m);
 });
 
-test('variables of a report are there for the jobs behind it', async (t) => {
+test('a dotenv report reaches downstream jobs', async (t) => {
   const { yaml } = await importWritten(
     t,
     `a: { stage: build, script: echo V=1 > a.env, artifacts: { reports: { dotenv: a.env } } }
@@ -158,7 +158,7 @@ b: { script: echo "$V" }
   assert.match(yaml, /inputs: \{ A_DOTENV: "\$\{\{ needs\['a'\]\.outputs\.dotenv \}\}" \}/);
 });
 
-test('a job knows its name, and what follows it how it has ended', async (t) => {
+test('CI_JOB_NAME, CI_JOB_STAGE and CI_JOB_STATUS are set', async (t) => {
   const { yaml, notes } = await importWritten(
     t,
     `"unit tests":

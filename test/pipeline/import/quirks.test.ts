@@ -22,7 +22,7 @@ test('tasks of 0 seconds take 1 ms in plans and do nothing: 0 would mean unknown
       [20_000, { type: 'run', command: 'sleep 20' }],
     ],
   );
-  assert.deepEqual(notes, ['1 task below half a millisecond: planned as 1 ms']);
+  assert.deepEqual(notes, ['1 task shorter than half a millisecond: planned as 1 ms']);
 });
 
 test('tasks without a recorded run time, or without any record, are left to the planner', async () => {
@@ -94,7 +94,7 @@ test('isolated tasks, several sources and several sinks', async () => {
   assert.deepEqual(needsOf(spec), { alone: [], a: [], b: [], c: ['a', 'b'], d: ['b'] });
 });
 
-test('an edge that only one end tells of, and one that is told of twice', async () => {
+test('an edge listed at only one end, and an edge listed twice', async () => {
   const { spec } = await imported(
     document([
       { id: 'a', children: ['b', 'b'] },
@@ -113,7 +113,7 @@ test('a task with 1,000 parents, in a level that is 1,000 wide', async () => {
   assert.equal(spec.modules.at(-1)?.needs.length, 1000);
 });
 
-test('ids with signs that no module name has, words of YAML, one name twice after cleaning', async () => {
+test('IDs with invalid characters, YAML keywords, and names that collide after cleaning', async () => {
   const ids = [
     'a b',
     'a#b',
@@ -246,7 +246,7 @@ test('tasks that share a name are told apart by their ids; a parent that could b
   );
 });
 
-test('1.6: what it has more is not looked at; no version at all', async () => {
+test('the extra fields of 1.6 are ignored, and the version is optional', async () => {
   const more = { metrics: { numberOfTasks: 1 } };
   for (const schemaVersion of ['1.6', '1.5-head', undefined, 1.5])
     assert.equal(
@@ -255,7 +255,7 @@ test('1.6: what it has more is not looked at; no version at all', async () => {
     );
 });
 
-test('names of workflows that are none, and texts in the first line', async () => {
+test('invalid workflow names, and line breaks in the header comment', async () => {
   for (const [name, expected] of [
     ['', 'workflow'],
     ['a\nb', 'a b'],
@@ -271,7 +271,7 @@ test('names of workflows that are none, and texts in the first line', async () =
   }
 });
 
-test('a task that runs for longer than modules may by default gets the time it takes, twice', async () => {
+test('a long task gets a timeout of twice its run time', async () => {
   const { spec } = await imported(
     document([
       { id: 'a', runtimeInSeconds: 900 },

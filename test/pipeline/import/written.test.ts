@@ -26,7 +26,7 @@ test('all workflows at hand are imported', { skip }, async (t) => {
   }
 });
 
-test('the format is told by what the file holds, and one that is unknown is refused', async () => {
+test('the format is detected from the content, and an unknown format is rejected', async () => {
   assert.equal(isRecorded('{"name": "x", "workflow": {}}'), true);
   assert.equal(isRecorded('{"apiVersion": "argoproj.io/v1alpha1"}'), false);
   assert.equal(isRecorded('jobs: {}'), false);
@@ -43,11 +43,14 @@ test('the format is told by what the file holds, and one that is unknown is refu
     () => importPipeline('version: 2\nservices: {}\n', 'x.yml', () => undefined),
     'PIPELINE_INVALID',
   );
-  assert.equal(error.message, 'x.yml is no workflow that is understood: it has version, services');
+  assert.equal(
+    error.message,
+    'x.yml is not in a supported workflow format; its top-level keys are version, services',
+  );
   assert.match(String(error.data['hint']), /GitHub Actions, GitLab CI and Argo/);
 });
 
-test('YAML as the other systems read it: several documents, and quotes that go on at the beginning of a line', async (t) => {
+test('several YAML documents and unindented multi-line strings are accepted', async (t) => {
   const { yaml, notes } = await importWritten(
     t,
     `kind: ConfigMap
@@ -70,14 +73,17 @@ spec:
   assert.match(yaml, /echo one && echo two/);
   assert.deepEqual(
     notes.map((note) => note.split(':')[0]),
-    ['1 another document of this file', '15 `tty` of `container` cannot be said'],
+    ['1 this YAML document was not imported', '15 `tty` of `container` is not supported'],
   );
 });
 
-test('a file whose jobs lie elsewhere says so', async () => {
+test('a file whose jobs are all in remote includes is rejected with the reason', async () => {
   const error = await failure(
     () => importPipeline('include: { project: a/b, file: c.yml }\n', 'x.yml', () => undefined),
     'PIPELINE_INVALID',
   );
-  assert.equal(error.message, 'x.yml has no job\nline 1: `a/b`, which is included, lies elsewhere');
+  assert.equal(
+    error.message,
+    'x.yml has no jobs to import\nline 1: the include `a/b` is not in this repository',
+  );
 });

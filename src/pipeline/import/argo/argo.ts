@@ -23,8 +23,8 @@ function specOf(root: InputNode): InputNode | undefined {
   return has(spec, 'templates') || has(spec, 'workflowTemplateRef') ? spec : undefined;
 }
 
-const KUBERNETES = 'it is about Kubernetes, which is not there';
-const CRON = 'call `skein run` from cron';
+const KUBERNETES = 'Skein does not run on Kubernetes';
+const CRON = 'schedule `skein run` with cron';
 
 const hints: Hints = {
   'metadata.namespace': nothing,
@@ -33,20 +33,20 @@ const hints: Hints = {
   apiVersion: nothing,
   kind: nothing,
   status: nothing,
-  activeDeadlineSeconds: 'give the modules a `timeout`; skein runs cancel ends a run',
-  affinity: 'say under `requires` what the machine must have',
-  'arguments.artifacts': 'make them parameters of type `files`, and take them with `inputs`',
+  activeDeadlineSeconds: 'set `timeout` on the modules, or stop the run with `skein runs cancel`',
+  affinity: 'list the node requirements under `requires`',
+  'arguments.artifacts': 'declare parameters of type `files` and list them under `inputs`',
   'parameters.description': nothing,
   concurrencyPolicy: CRON,
   schedule: CRON,
   schedules: CRON,
   timezone: CRON,
-  metrics: 'GET /metrics of a node has the figures of all runs',
-  nodeSelector: 'say under `requires: labels` what the node must have been started with',
-  priority: 'write `priority: 1` to `10` into the pipeline',
-  synchronization: 'give the modules that must not meet the same `mutex`',
-  volumes: 'name files in `inputs` and `outputs`',
-  volumeClaimTemplates: 'name files in `inputs` and `outputs`',
+  metrics: 'each node serves metrics for all runs at GET /metrics',
+  nodeSelector: 'list the required node labels under `requires: labels`',
+  priority: 'set `priority` on the pipeline, from 1 to 10',
+  synchronization: 'set the same `mutex` on modules that must not run concurrently',
+  volumes: 'pass files between modules with `inputs` and `outputs`',
+  volumeClaimTemplates: 'pass files between modules with `inputs` and `outputs`',
   '*': KUBERNETES,
 };
 

@@ -109,8 +109,8 @@ export function placeInputs(
       comments.push(
         notes.add(
           taken(node),
-          `the files \`${name}\`, which come from elsewhere`,
-          'make them a parameter of type `files` and take them with `inputs`, or fetch them in the command',
+          `the artifact \`${name}\` comes from an unsupported source`,
+          'declare a parameter of type `files` and list it under `inputs`, or download the files in the command',
         ),
       );
   }

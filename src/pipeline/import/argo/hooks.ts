@@ -27,8 +27,8 @@ export function hooksOf(node: InputNode, task: Task, use: Use, notes: Notes): Ho
       taken(value);
       notes.add(
         at(value, 'expression')!,
-        `the hook \`${key}\` (${expression})`,
-        'a module with `if: always()` or `if: failure()` does what is to be done at the end',
+        `the hook \`${key}\` (${expression}) cannot be converted`,
+        'to run something at the end, add a module with `if: always()` or `if: failure()`',
       );
       return [];
     }

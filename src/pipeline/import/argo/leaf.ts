@@ -26,39 +26,44 @@ export const LEFT_OUT = 'echo "left out when this was imported" >&2; exit 1';
 /** Matches Argo tags that `textIn` could not translate. */
 const UNKNOWN = /(?<!\$)\{\{(?:=|\s*(?:inputs|item|node|outputs|steps|tasks|workflow)\b)/;
 
-const KUBERNETES = 'it is about Kubernetes, which is not there';
-const FILES = 'name files in `inputs` and `outputs`';
+const KUBERNETES = 'Skein does not run on Kubernetes';
+const FILES = 'pass files between modules with `inputs` and `outputs`';
 
 const hints: Hints = {
-  affinity: 'say under `requires` what the machine must have',
-  envFrom: 'start the nodes that may have them with these variables in their environment',
-  failFast: unless(/^false$/, 'other branches go on after a failure: skein runs cancel ends them'),
+  affinity: 'list the node requirements under `requires`',
+  envFrom: 'set these environment variables on the nodes that may use them',
+  failFast: unless(
+    /^false$/,
+    'other branches continue after a failure; stop them with `skein runs cancel`',
+  ),
   'inputs.parameters.enum': nothing,
   'parameters.description': nothing,
   imagePullPolicy: nothing,
-  initContainers: 'execute it at the beginning of the command',
-  'resources.limits': 'nothing holds a command to it; `requires` reserves what it asks for',
-  memoize: '`cache: true` takes the result of the same work',
-  metrics: 'GET /metrics of a node has the figures of all runs',
-  nodeSelector: 'say under `requires: labels` what the node must have been started with',
-  parallelism: '`max-parallel` of the pipeline limits all of its modules',
-  priority: 'give the module a `priority` from 1 to 10',
+  initContainers: "run their commands at the start of the module's command",
+  'resources.limits': 'limits are not enforced; use `requires` to reserve resources',
+  memoize: 'set `cache: true` to reuse the result of an identical module',
+  metrics: 'each node serves metrics for all runs at GET /metrics',
+  nodeSelector: 'list the required node labels under `requires: labels`',
+  parallelism: 'set `max-parallel` on the pipeline, which limits all its modules',
+  priority: 'set `priority` on the module, from 1 to 10',
   'retryStrategy.affinity': nothing,
-  'retryStrategy.expression': '`only` of `retry` names the exit codes that are worth it',
-  'backoff.maxDuration': '`timeout` limits each attempt, and `attempts` how many there are',
-  semaphore: 'give the modules `limit: { key: NAME, max: N }`',
-  semaphores: 'give the modules `limit: { key: NAME, max: N }`',
-  sidecars: 'start it under `services`',
-  daemon: 'start it under `services` of the modules that need it',
+  'retryStrategy.expression': 'list the exit codes to retry under `retry: only`',
+  'backoff.maxDuration': 'use `timeout` to limit each attempt and `attempts` to limit their number',
+  semaphore: 'set `limit: { key: NAME, max: N }` on the modules',
+  semaphores: 'set `limit: { key: NAME, max: N }` on the modules',
+  sidecars: 'declare them under `services`',
+  daemon: 'declare it under `services` in the modules that need it',
   volumes: FILES,
   volumeMounts: FILES,
   workingDir: 'set `working-directory`, or call cd in the command',
-  globalName: 'take it as an output of the module',
+  globalName: 'refer to it as an output of the module instead',
   'artifacts.archive': nothing,
   'artifacts.archiveLogs': nothing,
   'artifacts.mode': 'call chmod in the command',
-  'outputs.artifacts.s3': 'the files stay in the cluster: copy them there in the command',
-  'outputs.artifacts.gcs': 'the files stay in the cluster: copy them there in the command',
+  'outputs.artifacts.s3':
+    'artifacts are stored in the cluster; upload them to the bucket in the command',
+  'outputs.artifacts.gcs':
+    'artifacts are stored in the cluster; upload them to the bucket in the command',
   '*': KUBERNETES,
 };
 
@@ -94,8 +99,8 @@ export function leafOf(
     module.lead(
       notes.add(
         at(container, 'image')!,
-        `the image ${quote(image)}`,
-        'install its programs on the nodes and name them under `requires: tools`, or call docker run in the command',
+        `the image ${quote(image)} is not used`,
+        'install its tools on the nodes and list them under `requires: tools`, or call `docker run` in the command',
       ),
     );
   const placed = placeInputs(wanted, use.files, notes, textOf);
@@ -104,8 +109,8 @@ export function leafOf(
     module.lead(
       notes.add(
         container,
-        `${quote(name)} executes what its image is made for`,
-        'write that command here',
+        `${quote(name)} has no command and relies on its image's entrypoint`,
+        'put the entrypoint command in `run`',
       ),
     );
     command = LEFT_OUT;
@@ -191,8 +196,8 @@ function environmentOf(
       module.lead(
         notes.add(
           node,
-          `the variable ${quote(key)} of a secret or a map`,
-          'start the nodes that may have it with it in their environment',
+          `the environment variable ${quote(key)} comes from Kubernetes (\`valueFrom\`)`,
+          'set it in the environment of the nodes that may use it',
         ),
       );
       return [];

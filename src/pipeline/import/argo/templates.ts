@@ -63,7 +63,7 @@ export class Templates {
     if (this.#count > PIPELINE_MODULES_MAX)
       throw new SkeinError(
         'PIPELINE_INVALID',
-        `The workflow has more than ${PIPELINE_MODULES_MAX} tasks when all templates are written out`,
+        `The workflow has more than ${PIPELINE_MODULES_MAX} tasks after its templates are expanded`,
       );
     chargePipeline(
       STEPS_PER_EXPANSION + use.needs.length * STEPS_PER_NEED,
@@ -72,11 +72,11 @@ export class Templates {
     if (use.within.includes(name) && inline === undefined)
       return this.#leftOut(
         use,
-        `the template ${quote(name)} uses itself`,
-        'write the loop into one command, or give the module a `retry`',
+        `the template ${quote(name)} is recursive`,
+        'write the loop as a single command, or set `retry` on the module',
       );
     if (template === undefined)
-      return this.#leftOut(use, `the template ${quote(name)} is not in this file`);
+      return this.#leftOut(use, `the template ${quote(name)} is not defined in this file`);
     const inputs = new Map(use.inputs);
     for (const each of itemsOf(at(template, 'inputs', 'parameters'))) {
       const key = textAt(each, 'name') ?? '';
@@ -97,13 +97,16 @@ export class Templates {
     if (has(template, 'container') || has(template, 'script')) return this.#leaf(template, inner);
     const other = otherKind(template, inner, this.#notes);
     if (typeof other !== 'string') return this.#module(inner, other.module, other.run);
-    return this.#leftOut(use, `the template ${quote(name)} has \`${other}\``);
+    return this.#leftOut(
+      use,
+      `the template ${quote(name)} is of the unsupported kind \`${other}\``,
+    );
   }
 
   #leftOut(
     use: Use,
     what: string,
-    instead = 'write its command in the place of this module',
+    instead = 'the module fails until you replace its placeholder command',
   ): Task {
     const module = new Draft().lead(this.#notes.add(use.place, what, instead));
     return this.#module(use, module, LEFT_OUT);
@@ -149,8 +152,8 @@ export class Templates {
     if (found === undefined && written !== undefined)
       this.#notes.add(
         node,
-        `the files \`${written}\``,
-        'name `outputs` of the module that makes them in `inputs`',
+        `the artifact \`${written}\` cannot be resolved`,
+        'under `inputs`, refer to an output of the module that produces it',
       );
     return found;
   }
@@ -172,8 +175,8 @@ export class Templates {
       if (found === undefined)
         this.#notes.add(
           at(node, 'depends') ?? node,
-          `\`depends: ${depends}\``,
-          'name tasks of this template in `needs`',
+          `\`depends: ${depends}\` cannot be converted`,
+          'list the modules to wait for under `needs`',
         );
       for (const each of found?.names ?? []) needed.add(each);
       const before = (found?.names ?? []).flatMap((each) => tasks.get(each)!.ends);
@@ -205,8 +208,8 @@ export class Templates {
     if (names.every((name) => nodes.has(name))) return names;
     this.#notes.add(
       at(dag, 'target')!,
-      `\`target: ${target}\``,
-      'skein run FILE --only MODULE executes that one and what it needs',
+      `\`target: ${target}\` cannot be resolved, so all tasks were imported`,
+      'use `skein run FILE --only MODULE` to run one module and its dependencies',
     );
     return nodes.keys();
   }
@@ -239,7 +242,11 @@ export class Templates {
     const place = { ...use, name: full, place: node };
     const items = itemsIn(node, (written) => this.#text(written, place), this.#defaults);
     if (items === 'unknown')
-      return this.#leftOut(place, '`withSequence` that only a run knows', 'write `foreach`');
+      return this.#leftOut(
+        place,
+        '`withSequence` cannot be computed at import time',
+        'list the items under `foreach`',
+      );
     const found = at(node, 'inline') ?? this.#templates.get(template);
     const isNested = has(found, 'dag') || has(found, 'steps');
     const hasJsonItems = /\.outputs\.parameters\s*\}\}/.test(textAt(node, 'withParam') ?? '');
@@ -253,8 +260,8 @@ export class Templates {
     if (isNested && items !== undefined)
       this.#notes.add(
         node,
-        `${quote(name)} repeats a whole template for a list that is not known before the run`,
-        'write `foreach` in each of its modules',
+        `${quote(name)} loops a \`dag\` or \`steps\` template over a list that is known only at run time`,
+        'add `foreach` to each of its modules',
       );
     return this.#used(
       node,
@@ -287,15 +294,18 @@ export class Templates {
       if (condition === undefined)
         this.#notes.add(
           at(node, 'when')!,
-          `\`when: ${when}\``,
-          'the module is never executed until you write another `if`',
+          `\`when: ${when}\` cannot be converted`,
+          'the module is skipped until you rewrite its `if`',
         );
       conditions.push(condition ?? 'false');
     }
     const continues = ['failed', 'error'].some((key) => textAt(node, 'continueOn', key) === 'true');
     const inner = { ...use, inputs, files, conditions, continues };
     const task = has(node, 'templateRef')
-      ? this.#leftOut({ ...inner, place: taken(node) }, 'a template of another file')
+      ? this.#leftOut(
+          { ...inner, place: taken(node) },
+          '`templateRef` refers to a template in another file',
+        )
       : this.use(template, inner, at(node, 'inline'));
     const after = hooksOf(node, task, use, this.#notes);
     for (const hook of after) this.use(hook.template, hook.use);

@@ -23,8 +23,8 @@ export function textIn(written: string, use: Use, notes: Notes, item?: Plain): s
       if (found !== undefined) return found;
       notes.add(
         use.place,
-        `\`{{${name}}}\` in \`${use.name}\``,
-        'write a value or an expression: until then its command fails',
+        `\`{{${name}}}\` in \`${use.name}\` cannot be converted`,
+        'the command fails until you replace the tag with a value or an expression',
       );
       return whole;
     });

@@ -1,7 +1,7 @@
 /** Translates the well-known GitHub actions that have an equivalent in a pipeline. */
 import { quote } from '../../text/problems.ts';
 import { at, taken, textAt, textOf } from '../node.ts';
-import { nothing, oneLine, unless, type Hints } from '../notes.ts';
+import { commandWording, nothing, oneLine, unless, type Hints } from '../notes.ts';
 import { word } from '../shell-text.ts';
 import { comments, type ActionStep, type JobNeeds } from './action-step.ts';
 import { readDownload, readUpload } from './artifacts.ts';
@@ -131,7 +131,7 @@ export function readAction(given: ActionStep, into: JobNeeds): string[] {
   const options = at(step, 'with');
   if (action !== undefined) {
     const lines = action.read(given, into);
-    const lost = notes.unread(options, action.hints ?? {}, name);
+    const lost = notes.unread(options, action.hints ?? {}, name, commandWording);
     taken(options);
     return [...comments(lost), ...lines];
   }

@@ -50,7 +50,7 @@ export class ImportedParams {
       this.#notes.add(
         node,
         `${quote(written)} is set by GitHub`,
-        `it is the parameter ${known} here, empty unless you give -p ${known}=VALUE`,
+        `it became the parameter ${known}, which is empty unless you pass -p ${known}=VALUE`,
       );
     }
     return `params.${known}`;
@@ -149,7 +149,10 @@ export class Expressions {
    */
   condition(written: string, node: InputNode): string {
     const { text, dynamic } = this.#translate(bare(written), node);
-    if (dynamic !== undefined) throw new Unsayable(`it asks for ${dynamic}`);
+    if (dynamic !== undefined)
+      throw new Unsayable(
+        `it uses ${dynamic === '' ? 'a value' : `${dynamic}, a value`} that exists only while the job runs`,
+      );
     checked(() => parseCondition(text));
     return text;
   }
@@ -263,8 +266,8 @@ export class Expressions {
       case 'secrets':
         notes.add(
           node,
-          `the secret ${quote(first)}`,
-          `start the nodes that may have it with ${first} in their environment, from where the command reads it`,
+          `the secret ${quote(first)} is not imported`,
+          `set the environment variable ${first} on the nodes that may use it; the command reads it from there`,
         );
         return { shell: `\${${first}}` };
       case 'steps':

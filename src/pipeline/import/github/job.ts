@@ -30,25 +30,26 @@ export interface Surroundings extends Reading {
 }
 
 const IMAGE_HINT =
-  'call docker run in the command, or install its programs on the nodes and name them under `requires: tools`';
+  'call `docker run` in the command, or install its tools on the nodes and list them under `requires: tools`';
 
 const hints: Hints = {
-  concurrency: 'give the modules that must not meet the same `mutex`',
-  'container.credentials': 'call `docker login` on the nodes',
-  'container.options': 'write them where you call docker run',
-  'container.ports': 'write them where you call docker run',
-  'container.volumes': 'write them where you call docker run',
-  environment: 'start a run by hand when somebody has to agree',
-  permissions: 'commands may do what the user of the node may; there is no token',
-  secrets: 'start the nodes that may have them with these variables in their environment',
-  'services.credentials': 'call `docker login` on the nodes',
-  snapshot: 'make the image in a command',
-  'steps.timeout-minutes': 'the module has one limit for all of it: `timeout`',
-  'steps.background': 'start it under `services`, or with & in the command',
+  concurrency: 'set the same `mutex` on modules that must not run concurrently',
+  'container.credentials': 'run `docker login` on the nodes',
+  'container.options': 'pass them to `docker run` in the command',
+  'container.ports': 'pass them to `docker run` in the command',
+  'container.volumes': 'pass them to `docker run` in the command',
+  environment: 'if a deployment needs approval, start its run manually',
+  permissions:
+    'commands have the permissions of the user that runs the node, and there is no GitHub token',
+  secrets: 'set them as environment variables on the nodes that may use them',
+  'services.credentials': 'run `docker login` on the nodes',
+  snapshot: 'build the image in a command',
+  'steps.timeout-minutes': 'set `timeout` on the module, which covers all its steps',
+  'steps.background': 'declare it under `services`, or start it with `&` in the command',
   'steps.wait': 'call `wait` in the command',
   'steps.wait-all': 'call `wait` in the command',
   'steps.cancel': 'call `kill` in the command',
-  'steps.parallel': 'start them with & in one command, or make modules of them',
+  'steps.parallel': 'start the steps with `&` in one command, or make them separate modules',
   // These keys stay unread only on a step without `run`, where they have no effect.
   'steps.shell': nothing,
   'steps.working-directory': nothing,
@@ -195,8 +196,8 @@ function commandOf(
     module.lead(
       notes.add(
         at(job, 'runs-on')!,
-        'PowerShell is the usual shell of Windows there, and bash is here',
-        'the commands are for bash: set `shell: pwsh` where they are not',
+        'the default shell on Windows is PowerShell in GitHub Actions, but bash in Skein',
+        'set `shell: pwsh` if the commands are not written for bash',
       ),
     );
   setHead(job, into.needs, expressions, given, module);
@@ -229,7 +230,7 @@ function imageOf(job: InputNode, notes: Surroundings['notes']): string[] {
   const container = at(job, 'container');
   if (container === undefined) return [];
   const image = textOf(container) ?? textAt(container, 'image') ?? '';
-  return [notes.add(container, `the image ${quote(image)}`, IMAGE_HINT)];
+  return [notes.add(container, `the image ${quote(image)} is not used`, IMAGE_HINT)];
 }
 
 /** Whether any `run` step relies on the runner's default shell. */
@@ -248,8 +249,8 @@ function setLimits(job: InputNode, { notes }: Surroundings, module: Draft): void
     module.lead(
       notes.add(
         at(job, 'timeout-minutes')!,
-        `the time limit ${quote(minutes)}`,
-        'it is 6 hours, as for all jobs there: write another `timeout`, which is the same for all variants',
+        `the timeout ${quote(minutes)} is an expression`,
+        "GitHub's default of 6 hours is used; set a fixed `timeout`, which applies to all matrix combinations",
       ),
     );
   // GitHub's default timeout is 6 hours and Skein's is 30 minutes, so always set it explicitly.
@@ -275,8 +276,8 @@ function setTolerance(
     module.lead(
       notes.add(
         at(job, 'continue-on-error')!,
-        `\`continue-on-error: ${tolerated}\``,
-        'it is made of parameters, and of a matrix that is known before the run: a failure is one of the run',
+        `\`continue-on-error: ${tolerated}\` was dropped, so a failure of the module fails the run`,
+        'use only parameters and matrix values that are known before the run starts',
       ),
     );
 }
@@ -298,8 +299,8 @@ function setCondition(
       .lead(
         notes.add(
           node,
-          `the condition ${quote(bare(written).trim())}: ${error.message}`,
-          'the module is never executed until you write another one',
+          `the condition ${quote(bare(written).trim())} cannot be converted: ${error.message}`,
+          'the module is skipped until you rewrite its `if`',
         ),
       )
       .set('if', false);

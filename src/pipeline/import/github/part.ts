@@ -27,8 +27,8 @@ export function readPart(
       .lead(
         notes.add(
           at(job, 'uses')!,
-          `the workflow ${quote(uses)} ${file === undefined ? 'lies elsewhere' : 'is not there'}`,
-          'import it too, and name the pipeline in `uses` in place of `run`',
+          `the workflow ${quote(uses)} ${file === undefined ? 'is not in this repository' : 'was not found'}`,
+          'import it separately, then replace `run` with a `uses` that refers to the result',
         ),
       )
       // The placeholder command fails, so that the missing workflow is not mistaken for a success.
@@ -55,8 +55,8 @@ function valueOf(node: InputNode, key: string, expressions: Expressions, notes: 
     if (!(error instanceof Unsayable)) throw error;
     notes.add(
       node,
-      `the value of ${quote(key)}: ${error.message}`,
-      'it is empty until you write another one',
+      `the value of ${quote(key)} cannot be converted: ${error.message}`,
+      'it is empty until you set it under `with`',
     );
     return '';
   }

@@ -39,7 +39,11 @@ export function readRunsOn(job: InputNode, notes: Notes): RunsOn {
     const os = /^(?:ubuntu|linux|macos|windows)/.exec(lower)?.[0];
     if (hasExpression(label))
       comments.push(
-        notes.add(node, `\`runs-on: ${label}\``, 'say under `requires` what the machine must have'),
+        notes.add(
+          node,
+          `\`runs-on: ${label}\` cannot be converted`,
+          'list the node requirements under `requires`',
+        ),
       );
     else if (os !== undefined) {
       requires.os = os === 'macos' ? 'darwin' : os === 'windows' ? 'win32' : 'linux';

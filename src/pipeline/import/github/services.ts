@@ -102,8 +102,8 @@ export function readServices(
       if (!(error instanceof Unsayable)) throw error;
       notes.add(
         { span: keySpan },
-        `the service \`${name}\`: ${error.message}`,
-        'write it under `services` yourself',
+        `the service \`${name}\` cannot be converted: ${error.message}`,
+        'add it under `services` manually',
       );
     }
   }

@@ -6,7 +6,7 @@ import { isVersionRange } from '../../../core/lib/version-range.ts';
 import type { InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
 import { at, itemsOf, taken, textOf } from '../node.ts';
-import { nothing, type Hints } from '../notes.ts';
+import { commandWording, nothing, type Hints } from '../notes.ts';
 import { readSetupCache } from './caches.ts';
 import { comments, type ActionStep, type JobNeeds } from './action-step.ts';
 import { literalOf } from './shells.ts';
@@ -79,7 +79,7 @@ export function readSetup(name: string, given: ActionStep, into: JobNeeds): stri
         : undefined;
   readSetupCache(tool, given, into);
   const options = at(step, 'with');
-  const more = notes.unread(options, hints, name);
+  const more = notes.unread(options, hints, name, commandWording);
   taken(options);
   return comments([...(lost === undefined ? [] : [lost]), ...more]);
 }

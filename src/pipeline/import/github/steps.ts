@@ -276,7 +276,12 @@ function commandOf(given: StepsOfJob, step: InputNode, common: string): string {
   for (const { key, value } of namedIn(at(step, 'env'))) {
     const content = textOf(value) ?? '';
     if (/^[A-Za-z_]\w*$/.test(key)) lines.push(...exported(key, expressions.word(content, value)));
-    else notes.add(value, `the variable ${quote(key)}`, 'a name has letters, digits and _');
+    else
+      notes.add(
+        value,
+        `the environment variable ${quote(key)} was dropped`,
+        'use only letters, digits and _ in its name',
+      );
   }
   const folder = settingOf(given, step, 'working-directory') ?? '.';
   if (folder !== common) lines.push(`cd ${expressions.word(folder, step)}`);

@@ -23,8 +23,8 @@ export function readStrategy(
       : madeByAnother(node, expressions, notes);
   const limits = (
     [
-      ['fail-fast', 'true: the first variant that fails cancels the others'],
-      ['max-parallel', 'as many as there is room for'],
+      ['fail-fast', 'by default, the first combination that fails cancels the others'],
+      ['max-parallel', 'by default, as many combinations run at once as capacity allows'],
     ] as const
   ).flatMap(([key, usual]): [string, Plain][] => {
     const text = textAt(strategy, key);
@@ -35,8 +35,8 @@ export function readStrategy(
     module.lead(
       notes.add(
         at(strategy, key)!,
-        `\`${key}: ${text}\``,
-        `it is made of parameters alone, and left out ${usual}`,
+        `\`${key}: ${text}\` was dropped`,
+        `its expression may use only parameters; ${usual}`,
       ),
     );
     return [];
@@ -82,8 +82,8 @@ function madeByAnother(node: InputNode, expressions: Expressions, notes: Notes):
   )
     notes.add(
       node,
-      `the matrix ${quote(textOf(node) ?? '')}`,
-      `it is ${output} as it is: let that be the JSON of the whole matrix`,
+      `the matrix ${quote(textOf(node) ?? '')} was replaced with ${output}`,
+      'make sure that this output holds the whole matrix as JSON',
     );
   return `\${{ ${output} }}`;
 }
@@ -102,8 +102,8 @@ function translated(node: InputNode, expressions: Expressions, notes: Notes): Pl
     if (!(error instanceof Unsayable)) throw error;
     notes.add(
       node,
-      `${quote(text)} in a matrix: ${error.message}`,
-      'there is an empty value in its place: write the values',
+      `${quote(text)} in a matrix cannot be converted: ${error.message}`,
+      'it was replaced with an empty value; list the values explicitly',
     );
     return '';
   }

@@ -57,8 +57,8 @@ export function readVariables(
       if (!isName)
         notes.add(
           value,
-          `the variable ${quote(key)}`,
-          'names have letters, digits and _: its value stands where it is used',
+          `the environment variable ${quote(key)} was inlined wherever it is used`,
+          'to keep it as a variable, use only letters, digits and _ in its name',
         );
     } catch (error) {
       if (!(error instanceof Unsayable)) throw error;
@@ -66,7 +66,11 @@ export function readVariables(
         into.exports.push(...exported(key, expressions.word(text, value)));
       } catch (second) {
         if (!(second instanceof Unsayable)) throw second;
-        notes.add(value, `the variable ${quote(key)}: ${second.message}`, 'set it in the commands');
+        notes.add(
+          value,
+          `the environment variable ${quote(key)} cannot be converted: ${second.message}`,
+          'set it in the command',
+        );
       }
     }
   }

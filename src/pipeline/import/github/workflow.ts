@@ -37,11 +37,11 @@ export function readGithubWorkflow(root: InputNode, reading: Reading): Draft {
 }
 
 const hints: Hints = {
-  permissions: 'commands may do what the user of the node may; there is no token',
-  'run-name': '`name` is the name of the runs',
-  'inputs.deprecationMessage': 'say it in the `description` of the parameter',
-  'workflow_call.secrets':
-    'start the nodes that may have them with these variables in their environment',
+  permissions:
+    'commands have the permissions of the user that runs the node, and there is no GitHub token',
+  'run-name': "runs are named after the pipeline's `name`",
+  'inputs.deprecationMessage': "put the message in the parameter's `description`",
+  'workflow_call.secrets': 'set them as environment variables on the nodes that may use them',
   'outputs.description': nothing,
 };
 
@@ -132,7 +132,11 @@ class Workflow {
         : translated(node);
     } catch (error) {
       if (!(error instanceof Unsayable)) throw error;
-      this.#notes.add(node, `\`concurrency\`: ${error.message}`, 'name its group with parameters');
+      this.#notes.add(
+        node,
+        `\`concurrency\` cannot be converted: ${error.message}`,
+        'build the group name from parameters',
+      );
       return undefined;
     }
   }
@@ -150,8 +154,8 @@ class Workflow {
     return [
       this.#notes.add(
         on,
-        `nothing starts a run by itself (${triggers.join(', ')})`,
-        `call \`skein run\` from cron${times.length === 0 ? '' : ` (${times.join('; ')})`} or a hook of git`,
+        `triggers are not supported (${triggers.join(', ')})`,
+        `call \`skein run\` from cron${times.length === 0 ? '' : ` (${times.join('; ')})`} or a Git hook`,
       ),
     ];
   }

@@ -41,8 +41,8 @@ function placeOf(written: string, node: InputNode, { notes }: GitlabFile): reado
   if (!/^[!~/]|\$|(?:^|\/)\.\.(?:\/|$)/.test(path)) return [path];
   notes.add(
     node,
-    `the cache of ${quote(written)}`,
-    'name a folder below the work folder under `paths`',
+    `the cache path ${quote(written)} was dropped`,
+    'under `paths`, list a directory inside the working directory, without variables',
   );
   return [];
 }

@@ -87,8 +87,10 @@ export class GitlabFile {
       if (found?.kind !== 'map' || within.includes(parent))
         this.notes.add(
           item,
-          `\`extends: ${parent}\``,
-          found === undefined ? 'it is not in this file: put it there' : 'it extends itself',
+          `\`extends: ${parent}\` was ignored`,
+          found === undefined
+            ? 'that job is not defined; add it to this file'
+            : 'a job cannot extend itself',
         );
       else result = merged(result, this.resolved(parent, found, [...within, name]));
     }
@@ -109,7 +111,7 @@ export class GitlabFile {
       this.notes.add(
         node,
         `\`$${name}\` is set by GitLab`,
-        `it is a parameter here, empty unless you give -p ${name}=VALUE`,
+        `it became a parameter, which is empty unless you pass -p ${name}=VALUE`,
       );
     }
     return `params.${name}`;
@@ -206,7 +208,7 @@ function withIncluded(root: InputMap, reading: Reading, depth = 0): InputMap {
     const file = written === undefined || /^\w+:\/\//.test(written) ? undefined : written;
     const found =
       file === undefined || depth > INCLUDE_DEPTH_MAX
-        ? 'lies elsewhere'
+        ? 'is not in this repository'
         : reading.sources.beside(file.replace(/^\/+/, ''), (text) =>
             withInputs(text, inputsOf(item)),
           );
@@ -220,8 +222,8 @@ function withIncluded(root: InputMap, reading: Reading, depth = 0): InputMap {
     taken(item);
     reading.notes.add(
       item,
-      `${quote(written ?? name[0] ?? '')}, which is included, ${typeof found === 'string' ? found : 'is no map'}`,
-      'put what it holds into the file that you import',
+      `the include ${quote(written ?? name[0] ?? '')} ${typeof found === 'string' ? found : 'is not a YAML map'}`,
+      'copy its content into the file that you import',
     );
   }
   return merged(result, root);

@@ -20,8 +20,8 @@ export function filesOf(node: InputMap, notes: Notes): Output[] {
     if (/[$]|^[/~]|^\.\./.test(plain)) {
       notes.add(
         at(artifacts, name === 'files' ? 'paths' : 'reports')!,
-        `the files ${quote(plain)}`,
-        '`outputs` names files below the work folder, without variables',
+        `the artifact path ${quote(plain)} was dropped`,
+        'under `outputs`, list a path inside the working directory, without variables',
       );
       return [];
     }

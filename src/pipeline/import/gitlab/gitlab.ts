@@ -58,9 +58,10 @@ export function readGitlab(root: InputNode, reading: Reading): Draft {
 const usualStages = ['build', 'test', 'deploy'];
 
 const hints: Hints = {
-  auto_cancel: 'skein runs cancel ends a run',
-  rules: 'whoever starts the run decides',
-  spec: 'name them under `params`',
+  auto_cancel: 'stop a run with `skein runs cancel`',
+  rules:
+    'the pipeline runs whenever it is submitted, so check the conditions before calling `skein run`',
+  spec: 'declare the inputs under `params`',
 };
 
 /**
@@ -86,8 +87,8 @@ function jobOf(
   if (stage === -1)
     file.notes.add(
       at(node, 'stage') ?? node,
-      `the stage ${quote(written)}`,
-      'it is not among `stages`: the module comes first',
+      `the stage ${quote(written)} is not listed in \`stages\``,
+      'the module runs before all other stages',
     );
   return {
     name,
@@ -115,7 +116,7 @@ function conditionOf(
     else if (when === 'manual') {
       const param = `run-${module.replaceAll(/[^A-Za-z0-9_-]+/g, '-')}`;
       file.params.set(param, { type: 'boolean', default: false });
-      notes.add(place, `${quote(name)} waits for somebody`, `it is executed with -p ${param}=true`);
+      notes.add(place, `${quote(name)} is a manual job`, `pass -p ${param}=true to run it`);
       return `params.${param}`;
     }
     return true;

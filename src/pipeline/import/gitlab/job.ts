@@ -28,54 +28,56 @@ import { conditionText, isUnsure, type Job, type Needs } from './needs.ts';
 import type { Ruled } from './rules.ts';
 import { variablesOf } from './variables.ts';
 
-const SECRET_HINT = 'start the nodes that may have them with these variables in their environment';
+const SECRET_HINT = 'set the credentials as environment variables on the nodes that may use them';
 const INTERRUPTIBLE_HINT =
-  '`concurrency: { group: NAME, cancel-in-progress: true }` lets the next run cancel all of this one';
+  'set `concurrency: { group: NAME, cancel-in-progress: true }` to let a newer run cancel the whole run';
 
 const hints: Hints = {
-  'cache.untracked': unless(/^false$/, 'name the folders under `paths`'),
+  'cache.untracked': unless(/^false$/, 'list the directories under `paths`'),
   'cache.unprotect': nothing,
-  coverage: 'read it from the log: skein logs',
+  coverage: 'read the coverage from the log with `skein logs`',
   dast_configuration: 'call the scanner in a command',
-  environment: 'what is deployed is for the command to say',
-  hooks: 'write them at the beginning of the command',
+  environment: 'Skein does not track environments; select the deployment target in the command',
+  hooks: 'run their scripts at the start of the command',
   id_tokens: SECRET_HINT,
   identity: SECRET_HINT,
-  'inherit.variables': 'all modules have what the pipeline has',
-  inputs: 'name them under `params`',
+  'inherit.variables': 'every module inherits the environment variables of the pipeline',
+  inputs: 'declare the inputs under `params`',
   interruptible: unless(/^false$/, INTERRUPTIBLE_HINT),
   manual_confirmation: nothing,
-  pages: 'copy the files to where they are served from, in a command',
-  release: 'call the program that makes it in a command',
-  run: 'write its steps into the command',
+  pages: 'copy the files to your web server in a command',
+  release: 'create the release in a command',
+  run: 'add its steps to the command',
   secrets: SECRET_HINT,
-  start_in: 'the module starts at once: call sleep in the command',
+  start_in: 'the module starts immediately; call `sleep` in the command to delay it',
   'artifacts.access': nothing,
-  'artifacts.exclude': 'name only what is wanted in `outputs`, or remove the rest in the command',
-  'artifacts.expire_in': 'each node keeps files as long as its --blob-retention says',
+  'artifacts.exclude':
+    'list only the files to keep under `outputs`, or delete the others in the command',
+  'artifacts.expire_in':
+    'each node keeps artifacts for the time set by its --blob-retention option',
   'artifacts.expose_as': nothing,
   'artifacts.name': nothing,
   'artifacts.public': nothing,
-  'artifacts.untracked': unless(/^false$/, 'name the files in `outputs`'),
-  'image.docker': 'write it where you call docker run',
-  'image.entrypoint': 'write it where you call docker run',
-  'image.kubernetes': 'write it where you call docker run',
+  'artifacts.untracked': unless(/^false$/, 'list the files under `outputs`'),
+  'image.docker': 'pass the equivalent option to `docker run` in the command',
+  'image.entrypoint': 'pass the equivalent option to `docker run` in the command',
+  'image.kubernetes': 'pass the equivalent option to `docker run` in the command',
   'image.pull_policy': nothing,
-  'needs.parallel': 'the module waits for all variants',
-  'needs.pipeline': 'call `skein run` on the other pipeline before, and download what it left',
-  'needs.project': 'call `skein run` on the other pipeline before, and download what it left',
-  'only.changes': 'it holds as if it were not there: ask for it in the command',
-  'only.kubernetes': 'it holds as if it were not there: ask for it in the command',
-  'except.changes': 'it holds as if it were not there: ask for it in the command',
-  'except.kubernetes': 'it holds as if it were not there: ask for it in the command',
+  'needs.parallel': 'the module waits for all matrix combinations of the dependency',
+  'needs.pipeline': 'run the other pipeline first with `skein run`, and download its artifacts',
+  'needs.project': 'run the other pipeline first with `skein run`, and download its artifacts',
+  'only.changes': 'this condition is ignored; check it in the command',
+  'only.kubernetes': 'this condition is ignored; check it in the command',
+  'except.changes': 'this condition is ignored; check it in the command',
+  'except.kubernetes': 'this condition is ignored; check it in the command',
   'rules.auto_cancel': INTERRUPTIBLE_HINT,
-  'rules.changes': 'the rule holds as if it were not there: ask for it in the command',
-  'rules.exists': 'the rule holds as if it were not there: ask for it in the command',
+  'rules.changes': 'the rule is evaluated without this condition; check it in the command',
+  'rules.exists': 'the rule is evaluated without this condition; check it in the command',
   'rules.interruptible': INTERRUPTIBLE_HINT,
-  'rules.needs': 'write them under `needs` of the module',
-  'rules.start_in': 'the module starts at once: call sleep in the command',
-  'services.docker': 'write it into `run` of the service',
-  'services.kubernetes': 'write it into `run` of the service',
+  'rules.needs': "list them under the module's `needs`",
+  'rules.start_in': 'the module starts immediately; call `sleep` in the command to delay it',
+  'services.docker': "add the equivalent option to the service's `run`",
+  'services.kubernetes': "add the equivalent option to the service's `run`",
   'services.pull_policy': nothing,
 };
 
@@ -116,8 +118,8 @@ export function readJob(
     module.lead(
       notes.add(
         at(node, 'resource_group')!,
-        'a `resource_group` with variables',
-        '`mutex` is plain text',
+        'a `resource_group` with variables is not supported',
+        'set `mutex` to a fixed name',
       ),
     );
   module.set('mutex', [
@@ -143,8 +145,8 @@ export function readJob(
     module.lead(
       notes.add(
         image,
-        `the image ${quote(textOf(image) ?? textAt(image, 'name') ?? '')}`,
-        'install its programs on the nodes and name them under `requires: tools`, or call docker run in the command',
+        `the image ${quote(textOf(image) ?? textAt(image, 'name') ?? '')} is not used`,
+        'install its tools on the nodes and list them under `requires: tools`, or call `docker run` in the command',
       ),
     );
   const caches = cachesOf(node, file);
@@ -177,8 +179,8 @@ function triggered(node: InputMap, { notes, readPart }: Surroundings, module: Dr
     .lead(
       notes.add(
         trigger,
-        `the pipeline ${quote(name)}, which it triggers`,
-        'call `skein run` on that pipeline in a command',
+        `the triggered pipeline ${quote(name)} was not imported`,
+        'import it separately and start it with `skein run` in a command',
       ),
     )
     .set('run', leftOut(name));
@@ -280,8 +282,8 @@ function servicesOf(node: InputMap, file: GitlabFile): Services {
     const name = Object.hasOwn(all, first) ? `${first}-${Object.keys(all).length + 1}` : first;
     file.notes.add(
       item,
-      `the service ${quote(name)} is found at 127.0.0.1, not by its name`,
-      `write 127.0.0.1 where a variable or a command has ${name}`,
+      `the service ${quote(name)} is reachable at 127.0.0.1, not by its host name`,
+      `replace the host name ${name} with 127.0.0.1 in variables and commands`,
     );
     const shellText = (text: string): string => `"${text.replaceAll(/["\\`]/g, String.raw`\$&`)}"`;
     const own = variablesOf(at(item, 'variables'));

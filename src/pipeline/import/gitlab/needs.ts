@@ -75,8 +75,8 @@ function needed(
   if (textAt(item, 'optional') !== 'true' && !isElsewhere)
     notes.add(
       item,
-      `the need \`${name}\``,
-      'it is no job of this file: the module does not wait for it',
+      `the dependency \`${name}\` is not a job in this file`,
+      'the module does not wait for it',
     );
   return undefined;
 }

@@ -82,8 +82,8 @@ function toleratedBy(rules: readonly Rule[], notes: Notes): boolean | undefined 
   if (given.includes('true'))
     notes.add(
       open.map(({ node }) => at(node, 'allow_failure')).find((node) => node !== undefined)!,
-      '`allow_failure` of some rules',
-      '`continue-on-error` is true or false for a module: write it where that is meant',
+      '`allow_failure` differs between rules and was dropped',
+      'set `continue-on-error: true` if the module is always allowed to fail',
     );
   return false;
 }
@@ -117,8 +117,8 @@ function conditionOf(written: string, node: InputNode, notes: Notes, lookup: Loo
       if (match === undefined) {
         notes.add(
           node,
-          `the condition ${quote(written)}`,
-          'expressions know no patterns but beginnings and ends: the module is never executed until you write another `if`',
+          `the condition ${quote(written)} cannot be converted`,
+          'only exact, prefix, suffix and substring patterns are supported; the condition counts as false until you rewrite `if`',
         );
         return false;
       }
@@ -130,8 +130,8 @@ function conditionOf(written: string, node: InputNode, notes: Notes, lookup: Loo
     else {
       notes.add(
         node,
-        `the condition ${quote(written)}`,
-        'the module is never executed until you write another `if`',
+        `the condition ${quote(written)} cannot be converted`,
+        'the condition counts as false until you rewrite `if`',
       );
       return false;
     }
