@@ -1,13 +1,13 @@
-# One node of Skein. Plain Dockerfile syntax: BuildKit and the classic builder both take it. See docs/docker.md.
+# The image of one Skein node. It works with BuildKit and the classic builder. See docs/operations/docker.md.
 #
-# BASE_IMAGE is any image with Node.js 22 or later, BUILD_IMAGE one with npm besides.
+# BASE_IMAGE is any image with Node.js 22 or later. BUILD_IMAGE also needs npm.
 ARG BASE_IMAGE=node:24-slim
 ARG BUILD_IMAGE=${BASE_IMAGE}
 
 FROM ${BUILD_IMAGE} AS build
 WORKDIR /app
 COPY package.json package-lock.json ./
-# Install scripts fetch what only a development machine needs: a Node.js of its own.
+# The install scripts download a separate Node.js, which only a development machine needs.
 RUN npm ci --ignore-scripts --no-audit --no-fund
 COPY tsconfig.json ./
 COPY .build .build
@@ -19,7 +19,7 @@ RUN npm run build \
 
 FROM ${BASE_IMAGE}
 WORKDIR /app
-# A volume takes owner and mode of the folder that it first covers.
+# A new volume inherits the owner and mode of the directory that it is mounted on.
 RUN mkdir -m 0700 /data /key \
  && chown 1000:1000 /data /key \
  && ln -s /app/dist/node.js /usr/local/bin/skein
@@ -29,7 +29,7 @@ COPY LICENSE package.json ./
 COPY examples examples
 ENV SKEIN_DATA_DIR=/data \
     SKEIN_KEY_FILE=/key/cluster.key
-# By number, so that any base will do: `node` in the official images.
+# A numeric user works with any base image. In the official images it is `node`.
 USER 1000:1000
 VOLUME ["/data", "/key"]
 EXPOSE 8080 9000

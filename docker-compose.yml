@@ -1,20 +1,20 @@
-# Four equal nodes: docker compose up --build, then see docs/docker.md.
-# They differ in their names and volumes; the only thing special about node1 is that its HTTP is published, and only on
-# this machine. Any of them may be killed: docker compose kill node1
+# A cluster of four nodes. Start it with `docker compose up --build`; see docs/operations/docker.md.
+# The nodes differ only in their names and volumes, except that node1 publishes its HTTP port on
+# loopback. To test a failover, kill any of them: `docker compose kill node1`.
 
 x-node: &node
   build:
     context: .
-    # Taken from the environment when set there; the Dockerfile has the defaults.
+    # These come from the environment if set. The Dockerfile has the defaults.
     args: [BASE_IMAGE, BUILD_IMAGE]
-  # Reaps what modules leave behind.
+  # An init process reaps the processes that modules leave behind.
   init: true
   restart: unless-stopped
-  # SIGTERM: modules are finished (30 s) or handed back before the node leaves. A minute more than the longest `grace`.
+  # After SIGTERM, modules get 30 s to finish and are then requeued. Allow a minute more than the longest `grace`.
   stop_grace_period: 60s
   cap_drop: [ALL]
   security_opt: ['no-new-privileges:true']
-  # The check itself is in the image: /readyz says 200 once the node has joined and the cluster has a leader.
+  # The image defines the check: /readyz returns 200 once the node has joined a cluster with a leader.
   healthcheck:
     interval: 5s
     timeout: 5s
@@ -22,17 +22,17 @@ x-node: &node
     retries: 3
 
 x-environment: &environment
-  # All of them, on every node: a node that finds itself leaves that address alone. Names are looked up at every dial,
-  # so a node may come back with another address.
+  # Every node gets the full list and ignores its own entry. Names are resolved on each dial,
+  # so a node can return with a different IP address.
   SKEIN_BOOTSTRAP: node1,node2,node3,node4
-  # Others are found by name here; mDNS would not leave the network of this file anyway.
+  # The nodes find each other by name, and mDNS cannot reach beyond the Compose network.
   SKEIN_NO_MDNS: '1'
-  # Whoever reaches the port needs the token: the one set here, else that in /key/http.token, which the first node makes.
+  # HTTP clients need the token: SKEIN_HTTP_TOKEN if set, or else /key/http.token, which the first node creates.
   SKEIN_HTTP_HOST: 0.0.0.0
   SKEIN_HTTP_PORT: '8080'
   SKEIN_HTTP_TOKEN: ${SKEIN_HTTP_TOKEN:-}
   SKEIN_P2P_PORT: '9000'
-  # The four share one machine.
+  # The four nodes share one machine's cores.
   SKEIN_SLOTS: ${SKEIN_SLOTS:-2}
 
 services:
@@ -58,7 +58,7 @@ services:
     volumes: ['key:/key', 'node4:/data']
 
 volumes:
-  # The cluster key and the token of HTTP: whichever node is first makes them, once; the others read them.
+  # Holds the cluster key and the HTTP token. The first node to start creates them.
   key:
   node1:
   node2:

@@ -1,4 +1,6 @@
-/** The functions of the audit: count one package, gather a group of counts, write the report. */
+/**
+ * The functions of the audit: count one package, collect a group of counts, and write the report.
+ */
 import { appendFileSync } from 'node:fs';
 import { mkdir, rename, writeFile } from 'node:fs/promises';
 import path from 'node:path';
@@ -7,7 +9,7 @@ import { countFiles } from './count.ts';
 import { findLicence } from './licence.ts';
 import { formatReport, type PackageRow } from './report.ts';
 
-/** Output values hold 4 KB as JSON; rows are cut into pieces below that. */
+/** An output value holds at most 4 KiB of JSON, so the rows are split into smaller pieces. */
 const ROWS_BYTES_MAX = 3800;
 
 type AuditOutputs = {
@@ -19,7 +21,7 @@ type AuditOutputs = {
   lines: number;
 };
 
-/** Reads every file of the package `PACKAGE` under `FOLDER`. */
+/** Reads every file of the package `PACKAGE` in the directory `FOLDER`. */
 export async function auditPackage(context: ModuleContext): Promise<AuditOutputs> {
   writeLedger(context);
   const { env, log, signal } = context;
@@ -32,7 +34,7 @@ export async function auditPackage(context: ModuleContext): Promise<AuditOutputs
   return { name: variable(env, 'PACKAGE'), version, licence, ...counts };
 }
 
-/** Brings the counts of a group into a few values `rows0`, `rows1`, … */
+/** Packs the counts of a group of packages into the output values `rows0`, `rows1` and so on. */
 export function collect(context: ModuleContext): Record<string, PackageRow[]> {
   writeLedger(context);
   const outputs: Record<string, PackageRow[]> = {};
@@ -59,7 +61,10 @@ export function collect(context: ModuleContext): Record<string, PackageRow[]> {
   return outputs;
 }
 
-/** Writes the report to `REPORT`; whoever reads the path sees a whole file, the old one or the new one. */
+/**
+ * Writes the report to `REPORT`. The file is replaced atomically, so readers never see a partial
+ * one.
+ */
 export async function writeReport(
   context: ModuleContext,
 ): Promise<{ report: string; packages: number; bytes: number }> {
@@ -80,7 +85,10 @@ export async function writeReport(
   };
 }
 
-/** One line for each execution, in one write: so executions can be counted by others than the nodes. */
+/**
+ * Appends one line per execution in a single write, so that the demo can count executions without
+ * trusting the nodes.
+ */
 function writeLedger({ env, runId, module, fence }: ModuleContext): void {
   const ledger = variable(env, 'LEDGER');
   if (ledger !== '') appendFileSync(ledger, `${runId} ${module} ${fence}\n`);

@@ -1,18 +1,20 @@
-/** Counts what a package is made of by reading all of it. */
+/** Counts the files, bytes and lines of a package by reading all of it. */
 import { open, readdir } from 'node:fs/promises';
 import path from 'node:path';
 
 export interface Counts {
   files: number;
   bytes: number;
-  /** Of text files; a file with a NUL byte in its first chunk counts as binary. */
+  /**
+   * The number of lines in text files. A file with a NUL byte in its first chunk counts as binary.
+   */
   lines: number;
 }
 
 const CHUNK_BYTES = 256 * 1024;
 const NEWLINE = 10;
 
-/** Nested `node_modules` are packages of their own; links are not followed. */
+/** Skips symlinks, and nested `node_modules` directories, whose packages are counted separately. */
 export async function countFiles(folder: string, signal: AbortSignal): Promise<Counts> {
   const counts: Counts = { files: 0, bytes: 0, lines: 0 };
   const chunk = Buffer.allocUnsafe(CHUNK_BYTES);

@@ -1,4 +1,4 @@
-/** Finds under which licence a package comes: what its package.json says, else what its licence file looks like. */
+/** Finds a package's licence in its package.json, or else guesses it from its licence file. */
 import { readdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
 
@@ -8,7 +8,7 @@ interface Manifest {
   readonly licenses?: unknown;
 }
 
-/** First words by which licence texts are known. */
+/** Phrases that identify common licence texts. */
 const texts: readonly (readonly [RegExp, string])[] = [
   [/Apache License\s+Version 2\.0/i, 'Apache-2.0'],
   [/Permission is hereby granted, free of charge/i, 'MIT'],
@@ -34,7 +34,7 @@ export async function findLicence(folder: string): Promise<{ version: string; li
   };
 }
 
-/** `"MIT"`, `{ "type": "MIT" }`, or a list of either. */
+/** Returns the licence name from `"MIT"`, `{ "type": "MIT" }`, or a list of either. */
 function nameOf(value: unknown): string | undefined {
   if (typeof value === 'string' && value.trim() !== '') return value.trim();
   if (Array.isArray(value)) {

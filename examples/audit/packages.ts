@@ -1,8 +1,11 @@
-/** Finds the packages under a `node_modules`. */
+/** Finds the packages in a `node_modules` directory. */
 import { readdir, stat } from 'node:fs/promises';
 import path from 'node:path';
 
-/** Folders with a package.json: direct, scoped, and nested in other packages; relative to `folder`, sorted. */
+/**
+ * Returns the sorted paths, relative to `folder`, of all packages, including scoped and nested
+ * ones.
+ */
 export async function listPackages(folder: string): Promise<string[]> {
   const found: string[] = [];
   for (const name of await subfolders(folder)) {

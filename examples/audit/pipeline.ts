@@ -1,6 +1,7 @@
 /**
- * A licence and size report on installed packages: one module for each package under a `node_modules`, reading every
- * file of it; then a tree of reduces, so that no module's input grows with the number of packages; then the report.
+ * Reports the licences and sizes of installed packages. One module per package reads all its files.
+ * The results are collected in groups, so that no module's input grows with the number of packages,
+ * and a last module writes the report.
  *
  *     skein run examples/audit/pipeline.ts -p folder=/path/to/node_modules -p report=report.md
  */
@@ -8,7 +9,10 @@ import path from 'node:path';
 import { defineModule, definePipeline, type ModuleDefinition } from 'skein';
 import { listPackages } from './packages.ts';
 
-/** Packages whose figures one `collect` module gathers: their rows fit its outputs (4 KB a value, 16 KB in all). */
+/**
+ * The number of packages per `collect` module. Their rows must fit its output values (4 KiB each,
+ * 16 KiB in total).
+ */
 const GROUP_MAX = 24;
 
 export default definePipeline({
@@ -16,12 +20,12 @@ export default definePipeline({
   params: {
     folder: {
       default: path.join(import.meta.dirname, '../../node_modules'),
-      description: 'The node_modules to audit; must exist on every node',
+      description: 'The node_modules directory to audit. It must exist on every node',
     },
     report: { default: 'audit-report.md', description: 'Markdown file to write' },
     ledger: {
       default: '',
-      description: 'File that each execution appends one line to: run, module, fence',
+      description: 'File to which each execution appends its run, module and fence',
     },
   },
   modules: async ({ folder, report, ledger }) => {

@@ -1,6 +1,6 @@
-/** The report as Markdown. */
+/** Formats the report as Markdown. */
 
-/** name, version, licence, files, bytes, lines */
+/** A package's name, version, licence, and numbers of files, bytes and lines. */
 export type PackageRow = readonly [string, string, string, number, number, number];
 
 export function formatReport(folder: string, rows: readonly PackageRow[]): string {

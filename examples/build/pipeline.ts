@@ -1,7 +1,8 @@
 /**
- * Builds a C program, a small interpreter, over machines that share nothing: each source file is a module that any node
- * with gcc may compile, the objects are linked at the end. A module that builds the same alone, one file after the other,
- * shows that nothing depends on where things were made: both binaries are the same, byte for byte.
+ * Builds a small interpreter written in C on nodes that share no file system. Each source file is
+ * compiled by its own module on any node with gcc, and the objects are then linked. Another module
+ * builds the program serially on one node, and the last one checks that the two binaries are
+ * identical.
  *
  *     skein run examples/build
  *     skein runs download RUN --out built && built/test/program/lisp < examples/build/primes.lisp
@@ -10,7 +11,10 @@ import { readdirSync } from 'node:fs';
 import path from 'node:path';
 import { defineModule, definePipeline, type ModuleDefinition } from 'skein';
 
-/** Without the folders of each execution in what gcc writes, and without what it would make up. */
+/**
+ * The flags keep working directories and random values out of gcc's output, so that the build is
+ * reproducible.
+ */
 const COMPILE = 'gcc -std=c99 -Wall -O2 -ffile-prefix-map="$SOURCES"=.';
 const LINK = 'gcc -Wl,--build-id=none -o lisp';
 
@@ -27,7 +31,7 @@ function compile(unit: string): ModuleDefinition {
     inputs: { SOURCES: '${{ params.sources }}' },
     run: `${COMPILE} -frandom-seed=${unit} -c "$SOURCES/${unit}.c" -o ${unit}.o`,
     outputs: { object: `${unit}.o` },
-    // Built again from the same sources, nothing is compiled.
+    // A later run with the same sources reuses the object file.
     cache: true,
   });
 }
@@ -35,11 +39,11 @@ function compile(unit: string): ModuleDefinition {
 export default definePipeline({
   name: 'build',
   params: {
-    sources: { type: 'files', default: 'src', description: 'Folder with the sources' },
+    sources: { type: 'files', default: 'src', description: 'Directory with the source files' },
     program: {
       type: 'file',
       default: 'primes.lisp',
-      description: 'What the interpreter is tried on',
+      description: 'Lisp program to test the interpreter with',
     },
   },
   modules: {

@@ -1,4 +1,4 @@
-; What the built interpreter is tried on.
+; The test program for the interpreter.
 (define fold (lambda (f start list)
   (if list (fold f (f start (head list)) (tail list)) start)))
 (define reverse (lambda (list) (fold (lambda (done each) (cons each done)) nil list)))

@@ -1,22 +1,30 @@
-/** What the demo proves, counted from outside: the ledger that the modules wrote, and the logs on the nodes' disks. */
+/**
+ * Verifies the demo independently of the nodes, from the ledger that the modules wrote and the Raft
+ * logs on disk.
+ */
 import { readFileSync } from 'node:fs';
 import { agreement, readOfflineLog } from '../../src/io/offline-log.ts';
 
 export interface Evidence {
-  /** Lines of the ledger that belong to the run: each is one execution that began. */
+  /**
+   * The number of executions that started, which is the number of the run's lines in the ledger.
+   */
   readonly executions: number;
-  /** Modules that were executed more than once. */
+  /** The number of modules that ran more than once. */
   readonly executedAgain: number;
-  /** Results that the log accepted. */
+  /** The number of results in the Raft log. */
   readonly recorded: number;
   readonly recordedTwice: string[];
   readonly missing: string[];
-  /** Recorded results whose fence no execution wrote into the ledger. */
+  /** Modules whose recorded result has a fence that is not in the ledger. */
   readonly unexplained: string[];
-  /** Index up to which the logs of the nodes that lived to the end hold the same entries. */
+  /** The index up to which the logs of the surviving nodes are identical. */
   readonly agreedUpTo: number;
   readonly logsDiffer: boolean;
-  /** Entries of the killed leader's log that the others hold as well, and those that were never committed. */
+  /**
+   * The number of entries in the killed leader's log that the survivors also have. `killedDropped`
+   * counts the rest, which were never committed.
+   */
   readonly killedAgrees: number;
   readonly killedDropped: number;
 }

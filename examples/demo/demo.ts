@@ -1,6 +1,7 @@
 /**
- * `npm run demo`: three nodes, a real job, the leader killed in the middle, and a count from outside that nothing was
- * lost or recorded twice. Everything happens in a temporary folder and on loopback; about half a minute.
+ * `npm run demo` starts three nodes, kills the leader during a run, and checks independently that
+ * no result was lost or recorded twice. It takes about half a minute, and uses only loopback and a
+ * temporary directory.
  */
 import { mkdirSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -35,18 +36,18 @@ async function until<T>(
     const found = await Promise.resolve(check()).catch(() => undefined);
     if (found !== undefined) return found;
     if (performance.now() - began > DEADLINE_MS)
-      throw new Error(`${what}: not within ${DEADLINE_MS / 1000} s`);
+      throw new Error(`timed out after ${DEADLINE_MS / 1000} s waiting for ${what}`);
     await sleep(25);
   }
 }
 
-/** Tells the parts of a node's log that a watcher of the demo wants to see. */
+/** Prints the events of a node's log that are interesting in the demo. */
 function narrate(node: NodeProcess, line: LogLine): void {
   const name = colour('cyan', node.name);
-  if (line.event === 'cell-founded') say(`${name} found nobody and founded a cell`);
-  if (line.event === 'cell-joining') say(`${name} found the cell and joins`);
+  if (line.event === 'cell-founded') say(`${name} created a new cluster`);
+  if (line.event === 'cell-joining') say(`${name} is joining the cluster`);
   if (line.event === 'leader-elected')
-    say(`${name} ${colour('bold', 'leads')} (term ${String(line['term'])})`);
+    say(`${name} ${colour('bold', 'is the leader')} (term ${String(line['term'])})`);
 }
 
 async function startNodes(root: string): Promise<NodeProcess[]> {
@@ -101,7 +102,10 @@ interface Takeover {
   readonly claimedMs: number;
 }
 
-/** Times are wall-clock stamps of one machine: the kill here, the election in the new leader's log, the next claim in the run. */
+/**
+ * Measures the time from the kill to the election and to the next claim. All timestamps come from
+ * this machine's clock, so they are comparable.
+ */
 async function takeover(
   nodes: readonly NodeProcess[],
   killedAt: number,
@@ -150,7 +154,7 @@ async function run(root: string, nodes: NodeProcess[]): Promise<boolean> {
   const ledger = path.join(root, 'ledger.txt');
   const report = path.join(root, 'audit-report.md');
   const status = await threeVoters(nodes);
-  say(`three equal nodes, three voters: any one may be lost`);
+  say(`the cluster has three voters, so any one node can fail`);
   const spec = await compileRun(
     await loadPipeline(path.join(import.meta.dirname, '../audit/pipeline.ts')),
     { ledger, report },
@@ -158,18 +162,18 @@ async function run(root: string, nodes: NodeProcess[]): Promise<boolean> {
   const leader = nodes.find((node) => node.name === status.leader)!;
   const others = nodes.filter((node) => node !== leader);
   const contact = others[0]!;
-  say(`watch it all in a browser: ${colour('bold', await contact.url())}`);
-  // Whoever sits there gets a moment to open it.
+  say(`web UI: ${colour('bold', await contact.url())}`);
+  // Give the user time to open the web UI.
   if (process.stdout.isTTY) await sleep(TO_OPEN_MS);
   const runId = await submit(contact, spec);
   say(
-    `submitted the audit through ${colour('cyan', contact.name)}: ${spec.modules.length} modules, one for each installed package, then the report`,
+    `submitted the audit through ${colour('cyan', contact.name)}: ${spec.modules.length} modules`,
   );
   await follow(contact, runId, (view) => done(view) * 3 >= view.modules.total);
   const killedAt = Date.now();
   leader.kill('SIGKILL');
   say(
-    `${colour('red', `kill -9 ${leader.pid}`)}: the leader ${colour('cyan', leader.name)} is dead, a third of the modules is done`,
+    `${colour('red', `kill -9 ${leader.pid}`)}: killed the leader, ${colour('cyan', leader.name)}`,
   );
   const took = await takeover(others, killedAt, contact, runId);
   const final = await follow(contact, runId, (view) => view.finishedAt !== null);
@@ -186,7 +190,7 @@ async function run(root: string, nodes: NodeProcess[]): Promise<boolean> {
   return summarise(final, took, evidence, leader, report);
 }
 
-/** Both survivors have applied the same log, so that it can be compared. */
+/** Waits until both survivors have applied the same entries, so that their logs can be compared. */
 async function settle(nodes: readonly NodeProcess[]): Promise<void> {
   await until('the logs to be equal', async () => {
     const statuses = await Promise.all(nodes.map((node) => node.get<StatusJson>('/api/v1/status')));
@@ -221,24 +225,24 @@ function summarise(
   row('Modules', `${final.modules.succeeded} of ${final.modules.total} succeeded`);
   row('Leader killed', `${killed.name} (SIGKILL)`);
   row(
-    'Taken over by',
+    'New leader',
     `${took.leader}: elected after ${took.electedMs} ms, next claim after ${took.claimedMs} ms`,
   );
-  row('Claimed again', `${again} that the dead node held`);
+  row('Requeued', `${again} modules from the killed node`);
   row(
     'Executions',
-    `${evidence.executions} in the ledger (${evidence.executedAgain} modules began twice)`,
+    `${evidence.executions} in the ledger (${evidence.executedAgain} modules started twice)`,
   );
   row('Recorded results', `${evidence.recorded} in the logs on disk`);
   row('Recorded twice', String(evidence.recordedTwice.length));
   row('Missing', String(evidence.missing.length));
   row(
     'Logs compared',
-    `${evidence.agreedUpTo} entries equal on both survivors; ${evidence.killedAgrees} of them on the killed node`,
+    `${evidence.agreedUpTo} identical entries on both survivors; ${evidence.killedAgrees} of them on the killed node`,
   );
   row('Report', report);
   process.stdout.write(
-    `\n${clean ? colour('green', 'Nothing lost, nothing twice.') : colour('red', 'NOT as it should be.')}\n`,
+    `\n${clean ? colour('green', 'No result was lost or recorded twice.') : colour('red', 'FAILED: the run or one of the checks did not succeed.')}\n`,
   );
   return clean;
 }

@@ -1,4 +1,4 @@
-/** One node of the demo: the real `dist/node.js` as a process of its own, with a data directory of its own. */
+/** Runs one node of the demo: `dist/node.js` in a child process with its own data directory. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
@@ -89,12 +89,12 @@ export class NodeProcess {
     if (!this.#ended) this.#child.kill(signal);
   }
 
-  /** HTTP address, once started. */
+  /** Returns the node's HTTP URL once it has started. */
   async url(): Promise<string> {
     return String((await this.started)['httpUrl']);
   }
 
-  /** Loopback multiaddr for the others to dial, once started. */
+  /** Returns the loopback multiaddr for other nodes to dial, once the node has started. */
   async address(): Promise<string> {
     const addresses = (await this.started)['addresses'] as string[];
     return addresses.find((address) => address.includes('/127.0.0.1/')) ?? addresses[0] ?? '';

@@ -1,4 +1,7 @@
-/** What the four modules do. Each function runs in a process of its own, on whichever node claims the module. */
+/**
+ * The functions of the four modules. Each runs in a child process of the node that it is assigned
+ * to.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ModuleContext } from 'skein';
 

@@ -1,4 +1,6 @@
-/** The same four modules as pipeline.yaml, with TypeScript functions in the place of shell commands. */
+/**
+ * The same four modules as in pipeline.yaml, with TypeScript functions instead of shell commands.
+ */
 import { definePipeline } from 'skein';
 
 export default definePipeline({

@@ -1,4 +1,4 @@
-/** What the modules of a story hand to each other, as JSON files. */
+/** The JSON documents that the story's modules pass to each other, and helpers that they share. */
 import { readFile, writeFile } from 'node:fs/promises';
 import type { ModuleContext } from 'skein';
 
@@ -12,22 +12,22 @@ export interface Analysis {
   readonly words: number;
   readonly sentences: number;
   readonly averageWordsPerSentence: number;
-  /** The most frequent words of some length, most frequent first. */
+  /** The most frequent words of five or more letters, most frequent first. */
   readonly keywords: readonly string[];
   readonly characters: readonly string[];
-  /** -1 to 1 for each sentence. */
+  /** The mood of each sentence, from -1 (dark) to 1 (bright). */
   readonly moods: readonly number[];
   readonly mood: 'bright' | 'dark' | 'even';
 }
 
-/** What the hub gives to each of the four. */
+/** The input that the hub passes to each of the four parallel modules. */
 export interface Task {
   readonly story: Story;
   readonly analysis: Analysis;
   readonly language: string;
 }
 
-/** Returned by each module: the document at the end tells when everything was done. */
+/** When a module ran. Each module returns this, and the final document lists it. */
 export interface Timing {
   readonly startedAt: string;
   readonly finishedAt: string;
@@ -42,7 +42,7 @@ export async function write(file: string, value: unknown): Promise<void> {
   await writeFile(file, `${JSON.stringify(value, null, 2)}\n`);
 }
 
-/** Does the work, for `atLeastMs`, and tells when. */
+/** Runs `work`, waits until at least `atLeastMs` have passed, and returns the timing. */
 export async function timed(
   { signal }: ModuleContext,
   work: () => Promise<void>,
@@ -68,7 +68,10 @@ export async function timed(
   };
 }
 
-/** The same numbers for the same text, on every machine: a run that is repeated gives the same story. */
+/**
+ * Returns a random number generator seeded with `text`, so that a prompt gives the same story on
+ * every machine.
+ */
 export function chance(text: string): (below: number) => number {
   let state = 2166136261;
   for (const char of text) state = Math.imul(state ^ (char.codePointAt(0) ?? 0), 16777619) >>> 0;

@@ -1,4 +1,4 @@
-/** The four that work at the same time, each on any node: image, audio, translation, format. */
+/** The four modules that run in parallel: image, audio, translation and format. */
 import { writeFile } from 'node:fs/promises';
 import type { ModuleContext } from 'skein';
 import { read, timed, write, type Task, type Timing } from './documents.ts';
@@ -14,7 +14,7 @@ function part(context: ModuleContext, work: (task: Task) => Promise<void>): Prom
 const WIDTH = 640;
 const HEIGHT = 360;
 
-/** A hill for each sentence, as high and as light as its mood. */
+/** Draws a hill for each sentence. A brighter mood makes the hill higher and lighter. */
 export function image(context: ModuleContext): Promise<Timing> {
   return part(context, async ({ story, analysis: { moods, mood } }) => {
     const step = WIDTH / moods.length;
@@ -39,7 +39,9 @@ const SAMPLE_RATE = 8000;
 const NOTE_SECONDS = 0.25;
 const scale = [220, 246.94, 261.63, 293.66, 329.63, 349.23, 392];
 
-/** A note for each sentence, higher where the mood is brighter: PCM, 16 bit, mono. */
+/**
+ * Writes a 16-bit mono WAV file with a note for each sentence. A brighter mood gives a higher note.
+ */
 export function audio(context: ModuleContext): Promise<Timing> {
   return part(context, async ({ analysis: { moods } }) => {
     const perNote = SAMPLE_RATE * NOTE_SECONDS;
@@ -47,7 +49,7 @@ export function audio(context: ModuleContext): Promise<Timing> {
     for (const [note, mood] of moods.entries()) {
       const frequency = scale[Math.round(((mood + 1) / 2) * (scale.length - 1))] ?? 220;
       for (let i = 0; i < perNote; i++) {
-        // A triangle: the same on every machine, to the last bit.
+        // A triangle wave needs only basic arithmetic, so it is bit-identical on every machine.
         const phase = ((frequency * i) / SAMPLE_RATE) % 1;
         samples[note * perNote + i] = Math.round(
           12_000 * (1 - Math.abs(4 * phase - 2)) * (1 - i / perNote),
@@ -156,7 +158,7 @@ const dictionaries: Readonly<Record<string, Readonly<Record<string, string>>>> =
   },
 };
 
-/** Word by word, as far as the little dictionary goes. */
+/** Translates the story word by word, leaving words that are not in the dictionary unchanged. */
 export function translation(context: ModuleContext): Promise<Timing> {
   return part(context, async ({ story, language }) => {
     const dictionary = dictionaries[language] ?? {};

@@ -1,4 +1,4 @@
-# A story is written, read, and worked on by four at once; then all of it becomes one document.
+# Generates a story, analyses it, processes it in four parallel modules, and merges the results into one document.
 #
 #   generate → analyse → hub → image, audio, translation, format → aggregate
 #
@@ -6,7 +6,7 @@
 #   skein runs download RUN --out story && cat story/aggregate/document/story.json
 name: story
 params:
-  prompt: { default: A space adventure about robots, description: what the story is about }
+  prompt: { default: A space adventure about robots, description: What the story is about }
   sentences: { type: integer, default: 12, min: 3, max: 200 }
   language: { default: es, enum: [es, de, fr] }
   pace:
@@ -15,7 +15,7 @@ params:
       default: 0,
       min: 0,
       max: 60000,
-      description: 'ms that each of the four takes at least, to watch them at it',
+      description: 'Minimum duration of each parallel module in ms, so that you can watch them',
     }
 modules:
   generate:

@@ -1,4 +1,4 @@
-/** Those that come one after the other: generator, analyser, hub, and the aggregator at the end. */
+/** The sequential modules of the story: generator, analyser, hub and the final aggregator. */
 import type { ModuleContext } from 'skein';
 import {
   chance,

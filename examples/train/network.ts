@@ -1,11 +1,14 @@
-/** A network with one hidden layer, trained by steps down the gradient. Only + − × ÷ and roots: the same bits on every machine. */
+/**
+ * A neural network with one hidden layer, trained by gradient descent. It uses only basic
+ * arithmetic and square roots, so the results are bit-identical on every machine.
+ */
 import { numbersFrom, type Row } from './rows.ts';
 
 const HIDDEN = 24;
 const RATE = 0.15;
 
 export interface Network {
-  /** Per hidden unit: for x, for y, and what is added. */
+  /** The x weight, y weight and bias of each hidden unit. */
   readonly hidden: readonly (readonly [number, number, number])[];
   readonly output: readonly number[];
   readonly bias: number;
@@ -21,12 +24,15 @@ export function firstNetwork(seed: number): Network {
   };
 }
 
-/** Like tanh, without it: engines may differ in its last bit. */
+/**
+ * An activation function shaped like tanh. `Math.tanh` is avoided because its last bit differs
+ * between engines.
+ */
 function squash(value: number): number {
   return value / Math.sqrt(1 + value * value);
 }
 
-/** 0 to 1. */
+/** Maps a value to the range from 0 to 1. */
 function sigmoid(value: number): number {
   return (1 + squash(value)) / 2;
 }
@@ -39,7 +45,7 @@ function answer(
   return { units, value: units.reduce((sum, unit, at) => sum + unit * (output[at] ?? 0), bias) };
 }
 
-/** @returns the network after `epochs` passes, and the mean square error of the last one. */
+/** Returns the network after `epochs` passes, and the mean squared error of the last pass. */
 export function train(
   start: Network,
   rows: readonly Row[],
@@ -54,7 +60,7 @@ export function train(
   const network = { hidden, output, bias: start.bias };
   let loss = 0;
   for (let epoch = from; epoch < epochs; epoch++) {
-    // Of each epoch its own: whoever begins in the middle draws what it would have drawn.
+    // Each epoch has its own seed, so resuming from a checkpoint draws the same samples.
     const random = numbersFrom(seed + 7919 * epoch);
     loss = 0;
     for (let step = 0; step < rows.length; step++) {
@@ -99,7 +105,7 @@ export function averageOf(networks: readonly Network[]): Network {
   };
 }
 
-/** Share of the rows that are told right. */
+/** Returns the fraction of the rows that the network classifies correctly. */
 export function accuracyOf(network: Network, rows: readonly Row[]): number {
   return (
     rows.filter((row) => (answer(network, row).value > 0 ? 1 : 0) === row.label).length /

@@ -1,11 +1,13 @@
 /**
- * Trains a classifier on data that it makes: the data is cut into shards, each shard is trained on a node of its own, the
- * weights are averaged after each round, and the last ones are tried on data that no shard has seen.
+ * Trains a classifier on generated data. The data is split into shards that are trained in
+ * parallel, and the weights are averaged after each round. The final weights are evaluated on
+ * held-out data.
  *
  *     skein run examples/train -p rounds=3 -p shards=4
  *     skein runs download RUN --out trained && cat trained/evaluate/report/report.json
  *
- * Every number follows from `seed`: the accuracy is the same on one machine and on many, whoever dies meanwhile.
+ * All numbers derive from `seed`, so the accuracy is the same on any number of nodes, even if some
+ * fail.
  */
 import { defineModule, definePipeline, type ModuleDefinition } from 'skein';
 
@@ -18,7 +20,7 @@ export default definePipeline({
       default: 4000,
       min: 100,
       max: 1_000_000,
-      description: 'Rows of data; a fifth of them is for the evaluation',
+      description: 'Rows of data, of which a fifth is held out for the evaluation',
     },
     shards: { type: 'integer', default: 4, min: 1, max: 64 },
     rounds: { type: 'integer', default: 3, min: 1, max: 50 },
@@ -29,7 +31,7 @@ export default definePipeline({
       max: 1000,
       description: 'Passes over a shard in each round',
     },
-    label: { default: '', description: 'Nodes that may train, such as gpu; any if left out' },
+    label: { default: '', description: 'Label that training nodes must have, such as gpu' },
   },
   modules: ({ shards, rounds, label }) => {
     const numbers = Array.from({ length: shards }, (_, index) => index + 1);

@@ -1,13 +1,13 @@
-/** The data: points of two spirals, and their form in files. */
+/** Generates the training data, points on two spirals, and encodes it for files. */
 
 export interface Row {
   readonly x: number;
   readonly y: number;
-  /** Which of the two, 0 or 1. */
+  /** The spiral that the point belongs to, 0 or 1. */
   readonly label: number;
 }
 
-/** Numbers from 0 to 1, the same everywhere for the same seed. */
+/** Returns a generator of numbers from 0 to 1 that depends only on the seed. */
 export function numbersFrom(seed: number): () => number {
   let state = (seed ^ 0x9e3779b9) >>> 0;
   return () => {
@@ -18,7 +18,10 @@ export function numbersFrom(seed: number): () => number {
   };
 }
 
-/** Sine and cosine by steps of plain arithmetic: those of the engine may differ in the last bit from version to version. */
+/**
+ * Computes sine and cosine with basic arithmetic, because the last bit of `Math.sin` and `Math.cos`
+ * can differ between engine versions.
+ */
 function onCircle(turns: number): { readonly sin: number; readonly cos: number } {
   let [sin, cos] = [0, 1];
   const steps = 64;
@@ -47,7 +50,9 @@ export function spirals(count: number, seed: number): Row[] {
   });
 }
 
-/** Mean 0 and spread 1, so that no coordinate outweighs the other. */
+/**
+ * Scales both coordinates to mean 0 and standard deviation 1, so that neither outweighs the other.
+ */
 export function normalise(rows: readonly Row[]): Row[] {
   const scaled = (values: readonly number[]): number[] => {
     const mean = values.reduce((sum, value) => sum + value, 0) / values.length;
@@ -62,7 +67,7 @@ export function normalise(rows: readonly Row[]): Row[] {
 
 const ROW_NUMBERS = 3;
 
-/** Float64, little-endian, three to a row. */
+/** Encodes each row as three little-endian float64 values. */
 export function encodeRows(rows: readonly Row[]): Uint8Array {
   const view = new DataView(new ArrayBuffer(rows.length * ROW_NUMBERS * 8));
   for (const [at, { x, y, label }] of rows.entries())

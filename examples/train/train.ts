@@ -1,14 +1,17 @@
-/** Two spirals in a plane, told apart by a network with one hidden layer: made, trained by shards, averaged, tried. */
+/**
+ * The modules of the training pipeline: generate the data, train a shard, average the weights, and
+ * evaluate.
+ */
 import { copyFile, readFile, rename, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import type { ModuleContext } from 'skein';
 import { accuracyOf, averageOf, firstNetwork, train, type Network } from './network.ts';
 import { decodeRows, encodeRows, normalise, spirals } from './rows.ts';
 
-/** Of the data, for the evaluation. */
+/** One in this many rows is held out for the evaluation. */
 const TEST_SHARE = 5;
 
-/** Makes the data, brings it to one scale, and cuts it into shards. */
+/** Generates the data, normalises it, and splits it into shards. */
 export async function preprocess({
   params,
 }: ModuleContext): Promise<{ rows: number; test: number }> {
@@ -30,7 +33,10 @@ interface Progress {
   readonly network: Network;
 }
 
-/** Some passes over one shard, from the weights that all shards agreed on, or from where an execution stopped that was lost. */
+/**
+ * Trains on one shard, starting from the previous round's averaged weights, or from a checkpoint if
+ * there is one.
+ */
 export async function trainShard({
   inputs,
   env,
@@ -52,12 +58,12 @@ export async function trainShard({
     (text) => JSON.parse(text) as Progress,
     () => ({ epoch: 0, network: start }),
   );
-  if (epoch > 0) log(`goes on after epoch ${epoch}`);
+  if (epoch > 0) log(`resuming after epoch ${epoch}`);
   let loss = 0;
   for (; epoch < epochs;) {
     ({ network, loss } = train(network, rows, { epochs: epoch + 1, from: epoch, seed }));
     epoch += 1;
-    // Under its name only when it is whole.
+    // Write and rename, so that a checkpoint never contains a partial file.
     await writeFile(`${file}.new`, JSON.stringify({ epoch, network } satisfies Progress));
     await rename(`${file}.new`, file);
   }

@@ -5,7 +5,7 @@
 void define_arithmetic(Value *scope);
 void define_lists(Value *scope);
 
-/* The argument at a position, which must be of a kind; NIL = any. */
+/* Returns the argument at a position and checks its kind. NIL accepts any kind. */
 Value *argument(Value *args, int position, Kind kind, const char *who);
 
 #endif

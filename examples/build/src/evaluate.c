@@ -15,7 +15,7 @@ static Value *evaluate_all(Value *list, Value *scope) {
   return pair(head, evaluate_all(list->tail, scope));
 }
 
-/* Binds the arguments, and gives the scope of the body. */
+/* Binds the arguments and returns the scope of the function's body. */
 static Value *bind(Value *function, Value *args) {
   Value *scope = scope_in(function->scope);
   Value *names = function->head;
@@ -24,7 +24,7 @@ static Value *bind(Value *function, Value *args) {
   return scope;
 }
 
-/* Loops where a call is the last thing that a function does, so that recursion of that kind needs no stack. */
+/* Tail calls are evaluated in a loop, so tail recursion uses no stack. */
 Value *evaluate(Value *expression, Value *scope) {
   for (;;) {
     if (expression->kind == SYMBOL) return look_up(scope, expression);
@@ -43,7 +43,7 @@ Value *evaluate(Value *expression, Value *scope) {
     Value *function = evaluate(head, scope);
     Value *args = evaluate_all(expression->tail, scope);
     if (function->kind == BUILTIN) return function->builtin(args);
-    if (function->kind != LAMBDA) fail("what is called is no function", "");
+    if (function->kind != LAMBDA) fail("the called value is not a function", "");
     expression = function->tail;
     scope = bind(function, args);
   }

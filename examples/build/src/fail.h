@@ -1,7 +1,7 @@
 #ifndef FAIL_H
 #define FAIL_H
 
-/* Says what is wrong and ends the program with 1. */
+/* Prints an error and exits with code 1. */
 void fail(const char *what, const char *where);
 
 #endif

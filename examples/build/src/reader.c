@@ -18,7 +18,7 @@ static void skip(const char **text) {
 
 static Value *read_list(const char **text) {
   skip(text);
-  if (**text == 0) fail("a list does not end", "");
+  if (**text == 0) fail("unterminated list", "");
   if (**text == ')') {
     ++*text;
     return &nil;
@@ -49,7 +49,7 @@ Value *read_value(const char **text) {
       ++*text;
       return read_list(text);
     case ')':
-      fail("a ) that closes nothing", "");
+      fail("unmatched )", "");
       return 0;
     case '\'': {
       ++*text;

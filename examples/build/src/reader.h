@@ -2,7 +2,7 @@
 #define READER_H
 #include "value.h"
 
-/* Reads one value and moves `text` behind it. Returns 0 at the end. */
+/* Reads one value and advances `text` past it. Returns 0 at the end of the input. */
 Value *read_value(const char **text);
 
 #endif

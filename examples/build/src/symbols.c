@@ -19,7 +19,7 @@ Value *symbol(const char *name) {
   for (Value *each = *bucket; each; each = each->tail)
     if (strcmp(each->name, name) == 0) return each;
   char *copy = malloc(strlen(name) + 1);
-  if (copy == 0) fail("no memory is left", "");
+  if (copy == 0) fail("out of memory", "");
   strcpy(copy, name);
   Value *made = allocate(SYMBOL);
   made->name = copy;

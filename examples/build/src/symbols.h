@@ -2,7 +2,7 @@
 #define SYMBOLS_H
 #include "value.h"
 
-/* One value for each name, so that symbols can be compared by address. */
+/* Returns the same value for equal names, so that symbols can be compared by address. */
 Value *symbol(const char *name);
 
 #endif

@@ -7,7 +7,7 @@ Value nil = {NIL, 0, "nil", 0, 0, 0, 0};
 
 Value *allocate(Kind kind) {
   Value *value = calloc(1, sizeof *value);
-  if (value == 0) fail("no memory is left", "");
+  if (value == 0) fail("out of memory", "");
   value->kind = kind;
   return value;
 }

@@ -1,4 +1,4 @@
-/* Values of the little language: numbers, symbols, pairs, functions. Nothing is freed: programs are short. */
+/* The language's values: numbers, symbols, pairs and functions. They are never freed, because programs are short. */
 #ifndef VALUE_H
 #define VALUE_H
 
@@ -11,8 +11,8 @@ struct Value {
   Kind kind;
   long number;        /* NUMBER */
   const char *name;   /* SYMBOL, BUILTIN */
-  Value *head, *tail; /* PAIR; of a LAMBDA its parameters and body */
-  Value *scope;       /* LAMBDA: where it was made */
+  Value *head, *tail; /* PAIR; for a LAMBDA, its parameters and body */
+  Value *scope;       /* LAMBDA: the scope that it was defined in */
   Builtin builtin;    /* BUILTIN */
 };
 
