@@ -1,4 +1,7 @@
-/** What Dockerfile and docker-compose.yml promise, without an engine: docs/docker.md says the same in words. */
+/**
+ * Checks the Dockerfile and docker-compose.yml against docs/operations/docker.md, without a
+ * container engine.
+ */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -29,12 +32,12 @@ const services = Object.entries(compose.services);
 const names = Object.keys(compose.services);
 const image = stages.at(-1) ?? [];
 
-/** As compose does when the variable is not set. */
+/** Replaces each variable with its default, as Compose does when the variable is not set. */
 function defaulted(text: string): string {
   return text.replaceAll(/\$\{\w+:-([^}]*)\}/g, '$1');
 }
 
-test('four services, equal but for name, data volume and the published port', () => {
+test('the four services differ only in name, data volume and published port', () => {
   assert.equal(names.length, 4);
   const plain = services.map(([name, service]) => {
     assert.equal(service.environment['SKEIN_NAME'], name);
@@ -58,7 +61,7 @@ test('HTTP is published on the loopback address only', () => {
   assert.deepEqual(ports, ['127.0.0.1:8080:8080']);
 });
 
-test('volumes are named ones: no path of the host', () => {
+test('all volumes are named volumes, not host paths', () => {
   const sources = services.flatMap(([, service]) =>
     service.volumes.map((volume) => volume.split(':')[0] ?? ''),
   );
@@ -69,7 +72,7 @@ test('volumes are named ones: no path of the host', () => {
   );
 });
 
-test('every node is started with options that a node takes', () => {
+test('every node has valid options', () => {
   for (const [name, service] of services) {
     const env = Object.fromEntries(
       Object.entries(service.environment).map(([key, value]) => [key, defaulted(value)]),
@@ -96,7 +99,7 @@ test('zombies are reaped and the health check of the image is kept', () => {
   }
 });
 
-test('the image: two stages on a base that can be chosen, an ordinary user, volumes, SIGTERM', () => {
+test('the image has two stages, a configurable base, an unprivileged user, volumes and SIGTERM', () => {
   assert.deepEqual(instructions.slice(0, 2), [
     'ARG BASE_IMAGE=node:24-slim',
     'ARG BUILD_IMAGE=${BASE_IMAGE}',
@@ -126,7 +129,7 @@ test('the image: two stages on a base that can be chosen, an ordinary user, volu
   );
 });
 
-test('all that is copied is there and not kept out by .dockerignore; nothing else gets in', () => {
+test('.dockerignore admits exactly the paths that the Dockerfile copies', () => {
   const ignore = read('.dockerignore')
     .split('\n')
     .filter((line) => line !== '' && !line.startsWith('#'));
@@ -152,7 +155,7 @@ async function healthExit(port: number): Promise<number> {
   return code;
 }
 
-test('the health check says what /readyz says', async () => {
+test('the health check follows /readyz', async () => {
   let ready = true;
   const paths: (string | undefined)[] = [];
   const server = createServer((request, response) => {
@@ -172,5 +175,5 @@ test('the health check says what /readyz says', async () => {
     server.close();
     await once(server, 'close');
   }
-  assert.equal(await healthExit(port), 1, 'nobody listens');
+  assert.equal(await healthExit(port), 1, 'the port is closed');
 });

@@ -1,7 +1,8 @@
 /**
- * Goal: whoever types what the pages show gets what they promise. Every line of an `sh` block is run, against a cluster of
- * one node; RUN, MODULE, NODE and CID stand for a run, one of its modules, a node and the blob stored last. Lines for `skein` or `node dist/node.js` go to the command line in
- * this process, which saves a start of Node.js for each.
+ * Runs every line of the `sh` blocks in the documentation against a one-node cluster. RUN, MODULE,
+ * NODE and CID stand for the latest run, its first module, the node and the latest blob. Lines that
+ * start with `skein` or `node dist/node.js` call the CLI in this process, which saves starting
+ * Node.js for each.
  */
 import assert from 'node:assert/strict';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
@@ -22,7 +23,9 @@ import {
   type ShellCommand,
 } from './support/pages.ts';
 
-/** Shown, but not run here. That a named npm script exists is checked in pages.test.ts. */
+/**
+ * Commands that are not run here, with the reason. pages.test.ts checks that the npm scripts exist.
+ */
 const notRun: readonly (readonly [RegExp, string])[] = [
   [/^npm ci\b/, 'installs packages; continuous integration runs it'],
   [/^npm (?:pack|install)\b/, 'test/e2e/install.e2e.ts installs it elsewhere'],
@@ -35,10 +38,10 @@ const notRun: readonly (readonly [RegExp, string])[] = [
   [/^node test\/reference\.test\.ts --rewrite$/, 'writes into the source tree'],
   [/^(?:[A-Z_]+=\S+ )*docker |\$\(docker /, 'needs a container engine'],
   [/^sudo /, 'changes the machine'],
-  [/^nc /, 'another program, and an address that stands for the reader’s own'],
+  [/^nc /, 'uses a placeholder address'],
 ];
 
-/** Run only where this is installed. */
+/** Commands that are skipped unless the given program is installed. */
 const needsProgram: readonly (readonly [RegExp, string])[] = [
   [/examples\/build/, 'gcc'],
   [/examples\/transcode/, 'ffmpeg'],
@@ -51,7 +54,10 @@ interface Call {
   readonly env: Readonly<Record<string, string>>;
 }
 
-/** What follows the program's name, and the variables before it; undefined for another program. */
+/**
+ * Parses a Skein command line into its arguments and environment variables. Returns undefined for
+ * another program.
+ */
 function callOf(text: string): Call | undefined {
   const found = program.exec(text);
   if (found === null) return undefined;
@@ -75,7 +81,7 @@ function isStart(text: string): boolean {
   return call !== undefined && (call.args[0] === undefined || call.args[0].startsWith('-'));
 }
 
-/** Each command once, however many pages show it. */
+/** Removes commands that an earlier page already shows. */
 function distinct(commands: readonly ShellCommand[]): ShellCommand[] {
   const seen = new Set<string>();
   return commands.filter(({ text }) => {
@@ -94,11 +100,11 @@ test('there are commands to run, and each exception is still needed', () => {
   for (const [pattern, reason] of notRun)
     assert.ok(
       shown.some(({ text }) => pattern.test(text)),
-      `${pattern} (${reason}) fits nothing any more`,
+      `${pattern} (${reason}) no longer matches any command`,
     );
 });
 
-test('lines that start a node: their options are taken', async (t) => {
+test('commands that start a node have valid options', async (t) => {
   const starts = commands.filter(({ text }) => isStart(text));
   assert.ok(starts.length >= 4);
   const bed = new TestBed(t);
@@ -113,7 +119,7 @@ test('lines that start a node: their options are taken', async (t) => {
   }
 });
 
-test('lines that talk to a node succeed', async (t) => {
+test('commands that use a running node succeed', async (t) => {
   const bed = new TestBed(t);
   const node = await startNode(t, bed.env);
   const lacking = async (text: string): Promise<string | false> => {
@@ -159,9 +165,8 @@ test('lines that talk to a node succeed', async (t) => {
 });
 
 test('the pipelines on the pages load and compile', async () => {
-  const others: readonly string[] = pipelinePages;
   const pipelines = pages
-    .filter(({ file }) => !others.includes(file))
+    .filter(({ file }) => !pipelinePages.includes(file))
     .flatMap(({ blocks }) =>
       blocks.filter(({ language, text }) => language === 'yaml' && /^modules:/m.test(text)),
     );
@@ -169,17 +174,20 @@ test('the pipelines on the pages load and compile', async () => {
   for (const { text } of pipelines) await compileRun(await loadPipeline({ text }), {});
 });
 
-test('the programs on the README run', async (t) => {
+test('the embedding example runs', async (t) => {
   const programs =
     pages
-      .find(({ file }) => file === 'README.md')
+      .find(({ file }) => file === 'docs/pipelines/embedding.md')
       ?.blocks.filter(({ language }) => language === 'ts') ?? [];
   assert.ok(programs.length > 0);
   for (const { text } of programs)
     assert.match(await runProgram(t, text), /^succeeded .*hello flock/m);
 });
 
-/** As a reader would: a file beside a `node_modules` that has `skein`. Runs in this process. */
+/**
+ * Runs a program in this process, from a project that has `skein` in its `node_modules`, and
+ * returns its output.
+ */
 async function runProgram(t: TestContext, text: string): Promise<string> {
   const { home, env } = new TestBed(t);
   const folder = path.join(home, 'project');
@@ -219,9 +227,9 @@ async function runProgram(t: TestContext, text: string): Promise<string> {
     .join('\n');
 }
 
-test('the demo on the README is one that really ran', async () => {
-  const readme = await readFile(path.join(repository, 'README.md'), 'utf8');
-  const shown = /```text\n([^]*?Nothing lost, nothing twice\.)\n```/.exec(readme)?.[1] ?? '';
+test('the documented demo output matches the demo', async () => {
+  const page = await readFile(path.join(repository, 'docs/getting-started/demo.md'), 'utf8');
+  const shown = /```text\n([^]*?No result was lost or recorded twice\.)\n```/.exec(page)?.[1] ?? '';
   const source = (
     await Promise.all(
       ['demo.ts', 'count.ts'].map((file) =>
@@ -229,7 +237,7 @@ test('the demo on the README is one that really ran', async () => {
       ),
     )
   ).join('\n');
-  // Each label of the summary is one that the program prints.
+  // The demo must print every label of the summary that the page shows.
   const labels = Array.from(
     shown.matchAll(/^ {3}([A-Z][a-z ]+?) {2,}\S/gm),
     ([, label = '']) => label,

@@ -1,4 +1,7 @@
-/** Goal: what the pages name exists: files, links, npm scripts, commands and their flags, dependencies. */
+/**
+ * Checks that the files, links, npm scripts, commands, flags and dependencies named in the
+ * documentation exist.
+ */
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
@@ -19,15 +22,15 @@ const inlineCode = pages.flatMap(({ file, prose }) =>
   Array.from(prose.matchAll(/`([^`\n]+)`/g), ([, code = '']) => ({ file, code })),
 );
 
-test('the pages are there, and each block says what it is', () => {
+test('the main pages exist, and each code block has a known language', () => {
   const files = pages.map(({ file }) => file);
   for (const file of [
     'README.md',
     'CHANGELOG.md',
     'CONTRIBUTING.md',
     'docs/README.md',
-    'docs/usage.md',
-    'docs/coming-from.md',
+    'docs/getting-started/quick-start.md',
+    'docs/pipelines/migrating.md',
   ])
     assert.ok(files.includes(file), file);
   const languages = new Set(['sh', 'console', 'text', 'yaml', 'ts', 'json', 'mermaid']);
@@ -39,7 +42,7 @@ test('the pages are there, and each block says what it is', () => {
       );
 });
 
-test('every link leads somewhere', () => {
+test('every link and anchor resolves', () => {
   for (const { file, prose } of pages) {
     for (const [, target = ''] of prose.matchAll(/\]\(([^)\s]+)\)/g)) {
       if (/^https?:/.test(target)) continue;
@@ -55,7 +58,7 @@ test('every link leads somewhere', () => {
   }
 });
 
-test('every page of docs/ is reached from its index', () => {
+test('the table of contents links every page', () => {
   const index = pages.find(({ file }) => file === 'docs/README.md')?.prose ?? '';
   for (const { file } of pages.filter(
     (page) => page.file.startsWith('docs/') && page.file !== 'docs/README.md',
@@ -90,7 +93,7 @@ test('npm scripts that are named exist, and those that exist are explained', () 
       named.add(name);
     }
   }
-  // What npm calls by itself, what has words of its own, and the checking twin of `format`.
+  // Lifecycle scripts, `npm test` and `format:check` need not be mentioned as `npm run NAME`.
   const unnamed = Object.keys(manifest.scripts).filter(
     (name) => !named.has(name) && !['prepublish', 'prepack', 'test', 'format:check'].includes(name),
   );

@@ -1,4 +1,7 @@
-/** Goal: every simulator command that the pages show is taken, and those for somebody's own pipeline end as the page says. */
+/**
+ * Checks that the simulator accepts every command in the documentation, and that the pipeline
+ * examples end as shown.
+ */
 import assert from 'node:assert/strict';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,7 +13,7 @@ import { runPipeline } from '../../sim/own-pipeline/main.ts';
 import { parseScript, parseScriptLine } from '../../sim/own-pipeline/script.ts';
 import { pages, repository } from './support/pages.ts';
 
-/** As a shell would split it: words, and what stands in quotes. */
+/** Splits a command into arguments, treating single quotes as a shell does. */
 function words(command: string): string[] {
   return Array.from(
     command.matchAll(/'([^']*)'|(\S+)/g),
@@ -29,13 +32,13 @@ const shown = pages.flatMap(({ file, blocks, prose }) =>
     .map((text) => ({ file, text })),
 );
 
-test('every command line is taken', () => {
+test('the simulator accepts every documented command', () => {
   assert.ok(shown.length >= 10, `${shown.length}`);
   for (const { file, text } of shown)
     assert.doesNotThrow(() => parseArguments(words(text)), `${file}: ${text}`);
 });
 
-test('commands for an own pipeline run, and the first one comes out as the page shows', async (t) => {
+test('the pipeline examples run, and the first prints what the page shows', async (t) => {
   const own = shown.filter(({ text }) => text.includes('--pipeline examples/'));
   assert.ok(own.length >= 2);
   const folder = mkdtempSync(path.join(tmpdir(), 'skein-docs-'));
@@ -58,10 +61,10 @@ test('commands for an own pipeline run, and the first one comes out as the page 
     if (index > 0) continue;
     const page =
       pages
-        .find(({ file }) => file === 'docs/simulator.md')
+        .find(({ file }) => file === 'docs/operations/simulator.md')
         ?.blocks.find(({ language }) => language === 'text')
         ?.text.split('\n') ?? [];
-    // Times change with the code; which lines there are, and what they say otherwise, does not.
+    // Times and execution counts change with the code, so they are not compared.
     const plain = (all: readonly string[]): string[] =>
       all
         .filter((line) => /^(?:pipeline|fault|result|modules|leaders) /.test(line))
@@ -74,8 +77,8 @@ test('commands for an own pipeline run, and the first one comes out as the page 
   }
 });
 
-test('every fault of the table and of the script is understood', () => {
-  const text = readFileSync(path.join(repository, 'docs/simulator.md'), 'utf8');
+test('every documented fault parses', () => {
+  const text = readFileSync(path.join(repository, 'docs/operations/simulator.md'), 'utf8');
   const lines = Array.from(text.matchAll(/^\| `(\d+\w+ [^`]+)` \|/gm), ([, line = '']) =>
     line.replaceAll('\\|', '|'),
   );

@@ -1,4 +1,7 @@
-/** Goal: the pages about pipelines are true: each file in them loads, each command prints what stands there, the types check. */
+/**
+ * Checks the pages about pipelines: each example file loads, each command prints what is shown, and
+ * the TypeScript type-checks.
+ */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -28,10 +31,10 @@ const blocks = Array.from(
 const files = blocks
   .filter(({ language }) => language === 'yaml' || language === 'ts')
   .map(({ text }) => ({ name: /^(?:#|\/\/) (\S+)\n/.exec(text)?.[1] ?? '', text }));
-/** Files that show a problem: the console block after them says which. */
+/** Example files that are invalid on purpose. The console block after each shows the error. */
 const faulty = new Set(['forgotten.yaml', 'quotes.yaml', 'typo.yaml', 'wrong.yaml']);
 
-/** A file that is there for each file that must be given. */
+/** Returns an existing file as the value of each required file parameter. */
 function givenTo({ params }: Pipeline): Record<string, string> {
   const wanted = Object.entries(params).filter(
     ([, { type, required }]) => required && (type === 'file' || type === 'files'),
@@ -56,16 +59,16 @@ function execute(program: string, args: readonly string[], cwd: string): Promise
   });
 }
 
-test('every file on the pages has a name of its own', () => {
+test('every example file has a unique name', () => {
   for (const { name, text } of files) assert.match(name, /^[\w-]+\.(yaml|ts)$/, text);
   assert.equal(new Set(files.map(({ name }) => name)).size, files.length);
   assert.ok(files.length >= 10 && blocks.length - files.length >= 5);
 });
 
-test('each pipeline loads and compiles, or is meant to be refused', async (t) => {
+test('each pipeline loads and compiles, or is invalid on purpose', async (t) => {
   const folder = await folderWith(
     t,
-    // Files of which pages speak.
+    // The examples also refer to two files that the pages do not show.
     {
       ...Object.fromEntries(files.map(({ name, text }) => [name, text])),
       'web/package.json': '{}',
@@ -107,7 +110,7 @@ test('each command prints what the page shows', async (t) => {
           [path.join(repository, 'src/node.ts'), ...command.split(' ')],
           folder,
         );
-        // The page leaves out what stands around each error: its code and a general hint.
+        // The pages omit the error code and the general hint.
         const plain = said
           .replaceAll(`${folder}/`, '')
           .replace(/^error [A-Z_]+: /, '')
@@ -134,7 +137,8 @@ test('the TypeScript on the page type-checks', async (t) => {
   };
   await writeFile(path.join(folder, 'tsconfig.json'), JSON.stringify(config));
   await writeFile(path.join(folder, 'package.json'), '{ "type": "module" }');
-  // The two parts of src/index.ts that pipelines use; the whole of it would take the compiler seconds.
+  // Export only the parts of src/index.ts that pipelines use, because type-checking all of it takes
+  // seconds.
   const parts = ['src/pipeline/builder.ts', 'src/ports/module-function.ts'].map(
     (part) => `export * from '${path.join(repository, part)}';`,
   );
@@ -148,7 +152,7 @@ test('the TypeScript on the page type-checks', async (t) => {
   assert.deepEqual(own, []);
 });
 
-test('every word of the format is on a page', () => {
+test('the manual mentions every pipeline key', () => {
   const words = [
     ...Object.keys(pipelineKeys),
     ...Object.keys(moduleKeys),

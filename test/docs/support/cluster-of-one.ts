@@ -1,4 +1,7 @@
-/** One node of the source tree, with folders of its own, for commands that are shown on a page. */
+/**
+ * Starts a node from the source tree in temporary directories, for running the commands in the
+ * documentation.
+ */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import path from 'node:path';
@@ -12,16 +15,16 @@ export type Environment = Readonly<Record<string, string>>;
 export interface ClusterOfOne {
   readonly name: string;
   readonly httpPort: string;
-  /** Ends it as a user does who is in a hurry, and tells the exit code. */
+  /** Stops the node with two signals, which skips the drain, and returns its exit code. */
   stop(): Promise<number | null>;
 }
 
-/** The environment of this process, but nothing of the user's own can be met in it. */
+/** Returns this process's environment without the user's own Skein settings, plus `env`. */
 export function privately(env: Environment): Record<string, string> {
   return { ...plainEnvironment(), ...env };
 }
 
-/** A real process; ready when it says that it has started. */
+/** Starts a node in a child process and waits for its `node-started` event. */
 export async function startNode(t: TestContext, env: Environment): Promise<ClusterOfOne> {
   const args = [
     '--no-mdns',
@@ -57,7 +60,7 @@ export async function startNode(t: TestContext, env: Environment): Promise<Clust
   return { name: String(told['node']), httpPort: new URL(String(told['httpUrl'])).port, stop };
 }
 
-/** Only for what hangs: a busy machine takes minutes for what takes seconds. */
+/** The timeout for a command that hangs. It is long because a busy machine can be very slow. */
 const HUNG_MS = 300_000;
 
 export interface Said {

@@ -1,15 +1,21 @@
-/** The pages that people read, taken apart: fenced blocks, inline code, links. */
+/** Parses the Markdown pages into prose, fenced blocks and heading anchors. */
 import { globSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 
 export const repository = path.resolve(import.meta.dirname, '../../..');
 
-/** Their files belong together, and what their commands print is compared: test/pipeline/docs.test.ts. */
-export const pipelinePages = [
-  'docs/pipelines.md',
-  'docs/functions.md',
-  'docs/planning.md',
-] as const;
+/**
+ * The pages whose example files refer to each other, and whose command output
+ * test/pipeline/docs.test.ts compares.
+ */
+export const pipelinePages: readonly string[] = [
+  ...globSync('docs/pipelines/*.md', { cwd: repository })
+    .map((file) => file.replaceAll('\\', '/'))
+    // test/docs/commands.test.ts runs the embedding example as a program.
+    .filter((file) => file !== 'docs/pipelines/embedding.md')
+    .toSorted(),
+  'docs/operations/planning.md',
+];
 
 export interface Block {
   readonly language: string;
@@ -18,12 +24,12 @@ export interface Block {
 }
 
 export interface Page {
-  /** Relative to the repository. */
+  /** The path relative to the repository. */
   readonly file: string;
-  /** Without fenced blocks. */
+  /** The text without its fenced blocks. */
   readonly prose: string;
   readonly blocks: readonly Block[];
-  /** As GitHub makes them. */
+  /** The anchors of the headings, as GitHub generates them. */
   readonly anchors: ReadonlySet<string>;
 }
 
@@ -70,11 +76,11 @@ function anchorOf(heading: string): string {
 export interface ShellCommand {
   readonly page: string;
   readonly line: number;
-  /** On one line, without its comment. */
+  /** The command on one line, without its comment. */
   readonly text: string;
 }
 
-/** Each line of the `sh` blocks; a backslash at the end joins lines. */
+/** Returns the commands of a page's `sh` blocks. A trailing backslash continues a line. */
 export function commandsOf({ file, blocks }: Page): ShellCommand[] {
   return blocks
     .filter(({ language }) => language === 'sh')
